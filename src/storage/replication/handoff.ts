@@ -28,6 +28,7 @@ import {
 import type { BlockCopy, ShardReader } from '../tsdb/index.ts';
 import { assertDeletable } from './invariants.ts';
 import type { Moves } from './moves.ts';
+import { ShardHandoff } from './shard_handoff.ts';
 import { OwnerSync } from './sync/owner_sync.ts';
 import { type BlockDeps, sendBlock } from './sync/sent_blocks.ts';
 
@@ -37,6 +38,9 @@ const shardsAtOnce = 4;
 const queryMarginMs = 30_000;
 /** Pause after a failed attempt. */
 const retryAfterMs = 2_000;
+
+/** One round runs at a time. It sends the shards that are due, and then reports them to the Raft group. */
+type Phase = 'idle' | 'sending' | 'reporting' | 'stopped';
 
 type Shards = Pick<HostedShards, 'hosted' | 'isMine' | 'store' | 'change'>;
 
@@ -57,24 +61,13 @@ export class Handoff {
   readonly #router: Pick<Router, 'write'>;
   readonly #deps: Deps;
   readonly #samples: Counter;
-  #isRunning = false;
-  /** The state changed during a round, so another is needed. */
-  #isStale = false;
-  #isStopped = false;
+  readonly #shards = new Map<number, ShardHandoff>();
+  #phase: Phase = 'idle';
+  /** Something has changed since the last round began. */
+  #isRoundDue = false;
   /** At most one timer, however many shards failed. */
   #retry: Timer | undefined;
-  /** Shards whose owner has acknowledged the whole handoff, with the epoch of that ownership. */
-  readonly #given = new Map<number, number>();
-  /** Shards that are being handed off, unless this node has owned them since. */
-  readonly #giving = new Set<number>();
-  /** Shards of which this replica has records that the owner lacks. */
-  readonly #offered = new Set<number>();
-  #isReporting = false;
   #timesShared = 0;
-  /** Shards for which the table lists a pending handoff from this node. */
-  readonly #held = new Set<number>();
-  /** Deletions that are due later, by shard. */
-  readonly #deletions = new Map<number, Timer>();
 
   constructor(view: ClusterView, hosted: Shards, router: Pick<Router, 'write'>, deps: Deps) {
     this.#view = view;
@@ -93,37 +86,39 @@ export class Handoff {
     // Data stored under a provisional table has not been handed off, and the next committed table may name another
     // owner.
     if (this.#view.isProvisional) this.#giveAgain();
-    // New writes have not been handed off. A round may outlast this node's ownership.
     for (const shard of this.#hosted.hosted) {
-      const isHolder = this.#isHolder(shard);
-      // A new handoff request means that this node has other data than was assumed.
-      const isAskedAgain = isHolder && !this.#held.has(shard);
-      if (isHolder) this.#held.add(shard);
-      else this.#held.delete(shard);
-      if (!isAskedAgain && !this.#view.owns(shard)) continue;
-      this.#given.delete(shard);
-      this.#giving.delete(shard);
+      this.#of(shard).noteListed(this.#isHolder(shard));
+      // New writes have not been handed off. A round may outlast this node's ownership.
+      if (this.#view.owns(shard)) this.#of(shard).reset();
     }
-    for (const [shard, timer] of this.#deletions) {
-      if (this.#isDisposable(shard)) continue;
-      // Queries that start reading here now get the full delay too.
-      timer.cancel();
-      this.#deletions.delete(shard);
-    }
+    // Queries that start reading here now get the full delay too.
+    for (const [shard, handoff] of this.#shards) if (!this.#isDisposable(shard)) handoff.keep();
     this.#startRounds();
   }
 
   /** This replica has samples that its owner may lack. */
   readonly offer = (shard: number): void => {
-    this.#offered.add(shard);
+    this.#of(shard).isOffered = true;
     this.#startRounds();
   };
 
+  #of(shard: number): ShardHandoff {
+    const handoff = this.#shards.get(shard) ?? new ShardHandoff(shard);
+    this.#shards.set(shard, handoff);
+    return handoff;
+  }
+
+  get #isStopped(): boolean {
+    return this.#phase === 'stopped';
+  }
+
+  #enter(phase: Phase): void {
+    if (!this.#isStopped) this.#phase = phase;
+  }
+
   #startRounds(): void {
-    this.#isStale = true;
-    if (this.#isRunning || this.#isStopped) return;
-    this.#isRunning = true;
-    void this.#rounds();
+    this.#isRoundDue = true;
+    if (this.#phase === 'idle') void this.#rounds();
   }
 
   /**
@@ -138,7 +133,7 @@ export class Handoff {
       this.#giveAgain();
       this.check();
     }
-    if (this.#isReporting) throw unavailable('an earlier handoff is still being committed');
+    if (this.#phase === 'reporting') throw unavailable('an earlier handoff is still being committed');
     // Under a provisional table all data looks correctly placed.
     if (this.#view.isProvisional || this.#view.table.version < version)
       throw unavailable(`shard table version ${version} has not arrived yet`);
@@ -148,28 +143,27 @@ export class Handoff {
   }
 
   #giveAgain(): void {
-    this.#given.clear();
-    this.#giving.clear();
+    for (const handoff of this.#shards.values()) handoff.reset();
   }
 
   /** Starts nothing more. Data that was not handed off or deleted stays, and is handled after the next start. */
   stop(): void {
-    this.#isStopped = true;
+    this.#enter('stopped');
     this.#retry?.cancel();
-    for (const timer of this.#deletions.values()) timer.cancel();
-    this.#deletions.clear();
+    for (const handoff of this.#shards.values()) handoff.keep();
   }
 
   async #rounds(): Promise<void> {
     try {
-      while (this.#isStale && !this.#isStopped) {
-        this.#isStale = false;
+      while (this.#isRoundDue && !this.#isStopped) {
+        this.#isRoundDue = false;
+        this.#enter('sending');
         await this.#round();
       }
     } catch (error) {
       this.#deps.log.error({ err: errorText(error) }, 'Handoff failed; retrying with the next shard table');
     }
-    this.#isRunning = false;
+    this.#enter('idle');
   }
 
   async #round(): Promise<void> {
@@ -178,7 +172,7 @@ export class Handoff {
     await this.#declare();
     const isDue = (shard: number): boolean =>
       this.#hasLiveOwner(shard) &&
-      (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#offered.has(shard) || this.#isLeftover(shard));
+      (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#of(shard).isOffered || this.#isLeftover(shard));
     const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
     const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {
@@ -205,7 +199,7 @@ export class Handoff {
     const unlisted = this.#hosted.hosted.filter((shard) => {
       const entry = table.shards[shard];
       if (entry === undefined || this.#isAccountedFor(entry) || this.#isLeftover(shard)) return false;
-      return !this.#isGiven(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0;
+      return !this.#isGiven(shard) && this.#hasSamples(shard);
     });
     const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
     if (shards.length === 0) return unlisted.length === 0;
@@ -220,7 +214,7 @@ export class Handoff {
 
   /** Whether the shard was handed off in the current epoch, or the other replicas have its data anyway. */
   #isGiven(shard: number): boolean {
-    return this.#given.get(shard) === this.#epochOf(shard) || this.#view.isReleased(shard);
+    return this.#of(shard).confirmedEpoch === this.#epochOf(shard) || this.#view.isReleased(shard);
   }
 
   /**
@@ -228,7 +222,7 @@ export class Handoff {
    * list this node again. The new owner's stamps confirm this before the data is deleted.
    */
   #isLeftover(shard: number): boolean {
-    const wasGiven = this.#given.has(shard) && !this.#isGiven(shard);
+    const wasGiven = this.#of(shard).confirmedEpoch !== undefined && !this.#isGiven(shard);
     return wasGiven && !this.#isRead(shard);
   }
 
@@ -259,12 +253,18 @@ export class Handoff {
   }
 
   async #give(shard: number): Promise<void> {
-    const epoch = this.#epochOf(shard);
-    this.#offered.delete(shard);
+    const [handoff, epoch] = [this.#of(shard), this.#epochOf(shard)];
+    handoff.isOffered = false;
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
+    // An offer confirms nothing, because the replica goes on taking records.
+    if (this.#isHolder(shard) || this.#isLeftover(shard)) handoff.beginTransfer();
+    handoff.endTransfer((await this.#transfer(shard)) ? epoch : undefined);
+  }
+
+  /** Resolves with whether the owner has everything. */
+  async #transfer(shard: number): Promise<boolean> {
     const isPending = this.#isHolder(shard);
-    if (isPending || this.#isLeftover(shard)) this.#giving.add(shard);
     const isOver = this.#watch(shard);
     try {
       await this.#hosted.change(shard, { type: 'barrier' });
@@ -272,23 +272,23 @@ export class Handoff {
       const notes = store === undefined || !isPending ? [] : (this.#deps.notesOf?.(store) ?? []);
       if (store !== undefined && !isOver()) await this.#send(store, isOver);
       // A retired store may have ended its copy early.
-      if (isOver()) return;
+      if (isOver()) return false;
       // Notes follow the samples that they refer to.
       if (notes.length > 0) {
         const batch = { ...new WriteBatchBuilder().finish(), metadata: notes };
         await this.#router.write(shard, batch, { handOverEpoch: 0, lastDeletion: 0 });
       }
     } catch (error) {
-      if (isOver()) return;
-      if (!isPending) this.#offered.add(shard);
+      if (isOver()) return false;
+      if (!isPending) this.#of(shard).isOffered = true;
       this.#deps.log[isPending ? 'warn' : 'debug'](
         { shard, err: errorText(error) },
         'Handoff failed; retrying',
       );
       this.#lookAgainLater();
-      return;
+      return false;
     }
-    if (this.#giving.delete(shard)) this.#given.set(shard, epoch);
+    return true;
   }
 
   #send(store: ShardReader, isOver: () => boolean): Promise<void> {
@@ -317,13 +317,15 @@ export class Handoff {
 
   /** Reports completed handoffs to the Raft group, and repeats that until the table shows them. */
   async #report(): Promise<void> {
-    const shards = [...this.#given.keys()].filter((shard) => this.#isGiven(shard) && this.#isHolder(shard));
+    const shards = [...this.#shards.keys()].filter(
+      (shard) => this.#of(shard).state === 'confirmed' && this.#isGiven(shard) && this.#isHolder(shard),
+    );
     if (shards.length === 0) return;
     const epochs = shards.map((shard) => this.#epochOf(shard));
-    this.#isReporting = true;
+    this.#enter('reporting');
     const report = callThread(this.#deps.control, handedOverCall, { shards, epochs });
     const isTold = await this.#isCommitted('the hand-over', report);
-    this.#isReporting = false;
+    this.#enter('sending');
     if (isTold) this.#deps.log.info({ shards: shards.length }, 'Handoff completed');
   }
 
@@ -351,16 +353,18 @@ export class Handoff {
 
   #planDeletions(): void {
     const delayMs = this.#deps.queryTimeoutMs + queryMarginMs;
-    const released = this.#hosted.hosted.filter(
-      (shard) => this.#view.isReleased(shard) && (this.#hosted.store(shard)?.stats().samples ?? 0) > 0,
-    );
-    for (const shard of new Set([...this.#given.keys(), ...released])) {
-      if (this.#isStopped || this.#deletions.has(shard) || !this.#isDisposable(shard)) continue;
-      this.#deletions.set(
-        shard,
-        this.#deps.clock.after(delayMs, () => this.#delete(shard)),
-      );
+    for (const shard of new Set([...this.#shards.keys(), ...this.#hosted.hosted])) {
+      const handoff = this.#of(shard);
+      if (this.#isStopped || handoff.state === 'expiring' || !this.#isDisposable(shard)) continue;
+      if (handoff.state === 'confirmed' || this.#hasSamples(shard))
+        handoff.expire(this.#view.isReleased(shard), () =>
+          this.#deps.clock.after(delayMs, () => this.#delete(shard)),
+        );
     }
+  }
+
+  #hasSamples(shard: number): boolean {
+    return (this.#hosted.store(shard)?.stats().samples ?? 0) > 0;
   }
 
   #isDisposable(shard: number): boolean {
@@ -370,11 +374,13 @@ export class Handoff {
   }
 
   #delete(shard: number): void {
-    this.#deletions.delete(shard);
     // The shard was owned again, or got yet another owner, meanwhile: the next round decides.
-    if (!this.#isDisposable(shard)) return;
+    if (!this.#isDisposable(shard)) {
+      this.#of(shard).keep();
+      return;
+    }
     assertDeletable(shard, this.#view.table.shards[shard], this.#view.self);
-    this.#given.delete(shard);
+    this.#of(shard).beginDeletion();
     this.#hosted
       .change(shard, { type: 'deleteAll' })
       .catch((error: unknown) =>

@@ -1,8 +1,8 @@
 export type { Block } from './block/block.ts';
 export { fitWhenOverlapping } from './block/compaction/compaction_plan.ts';
 export type { BlockCopy } from './block/copy/block_copy.ts';
-export { filePieceBytes } from './block/copy/file_pieces.ts';
 export type { BlockIntake } from './block/copy/block_intake.ts';
+export { filePieceBytes } from './block/copy/file_pieces.ts';
 export {
   type BlockSpan,
   encodeBlock,

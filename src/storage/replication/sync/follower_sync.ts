@@ -84,9 +84,9 @@ export class FollowerSync implements SyncRoute {
   /** `isFirst`: these are the first live records, and their frames complete the sync. */
   framesOf(records: readonly QueuedRecord[], isFirst: boolean): ReplicaFrame[] {
     for (const record of records) {
- if (record.isHeadPart) this.stream.headPart(record.bytes, record.lastDeletion);
- else this.stream.record(this.stream.prepare(record.bytes), record);
-}
+      if (record.isHeadPart) this.stream.headPart(record.bytes, record.lastDeletion);
+      else this.stream.record(this.stream.prepare(record.bytes), record);
+    }
     if (isFirst) this.stream.finish(this.#isAdopted);
     return this.stream.take();
   }

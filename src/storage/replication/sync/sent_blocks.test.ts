@@ -20,7 +20,14 @@ async function send(copy: BlockCopy, delayMs: number, statusOf = (_message: numb
     inFlight--;
     return [encodeStatuses(new Map([[0, statusOf(message)]]))];
   };
-  const route = { node: 'b', shard: 0, epoch: 1, lastDeletion: 0, isOver: () => false, budget: async () => {} };
+  const route = {
+    node: 'b',
+    shard: 0,
+    epoch: 1,
+    lastDeletion: 0,
+    isOver: () => false,
+    budget: async () => {},
+  };
   const deps = { peers: { replicate }, clock, random: seededRandom(1) };
   const delivery = await scheduler.runUntilSettled(sendBlock(copy, route, deps));
   assert.equal(inFlight, 0);
@@ -44,7 +51,7 @@ test('several pieces of a file are in flight unless the link is slow, and its en
 });
 
 test('a refused piece ends the transfer', async () => {
-  const { delivery, counts } = await send(file, 10, (message) => (message === 2 ? 'noBlock' : 'ok'));
+  const { delivery, counts } = await send(file, 10, (message) => (message > 1 ? 'noBlock' : 'ok'));
   assert.deepEqual([delivery, counts.length], ['noBlock', 3]);
 });
 

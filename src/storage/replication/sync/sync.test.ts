@@ -213,7 +213,9 @@ test('a head that is handed off reaches the owner and its followers in chunks, a
 test('remote write sees the new samples of a head that is handed off', async (context) => {
   const pair = await Pair.open(context);
   const [owner, replica] = pair.stores;
-  await pair.miss(() => replica.append(batchOf([{ __name__: 'c' }, beginMs, 7]), { epoch: 1, nowMs: beginMs }));
+  await pair.miss(() =>
+    replica.append(batchOf([{ __name__: 'c' }, beginMs, 7]), { epoch: 1, nowMs: beginMs }),
+  );
   replica.syncTarget.forgetStamps();
   const counts: number[] = [];
   owner.observer = {

@@ -146,8 +146,11 @@ export class Pair {
       ...deps,
       view,
       isOver: route.isOver,
-      hosted: { change: async (_, change) => {
-if (store === this.stores[1]) await actor.ask<void>((replyTo) => ({ ...change, replyTo }), 60_000);} },
+      hosted: {
+        change: async (_, change) => {
+          if (store === this.stores[1]) await actor.ask<void>((replyTo) => ({ ...change, replyTo }), 60_000);
+        },
+      },
       moves: { expect: () => undefined, awaitBudget: route.budget },
       sendBlock: async (copy) =>
         void (await sendBlock(copy, { ...route, lastDeletion: copy.lastDeletion ?? 0 }, deps)),

@@ -122,7 +122,7 @@ export class BlockSet extends BlockReads {
     const planned = { ...foreign, generation, sequence: ++this.#sequence };
     const end = async ({ header, contents, digests }: WrittenBlock): Promise<void> => {
       const block = new Block(this.shard, header, { ...this.#deps, contents });
-await before?.(header, await copyOfStored(block, this.format));
+      await before?.(header, await copyOfStored(block, this.format));
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
         if (this.#arriving !== intake) throw mustBeSentAgain();

@@ -9,7 +9,10 @@ import type { SampleColumn } from './sample_column.ts';
 
 const chunk = new ByteWriter();
 
-export function writeColumn({ times, epochs, values, histograms, count }: SampleColumn, into: ByteWriter): void {
+export function writeColumn(
+  { times, epochs, values, histograms, count }: SampleColumn,
+  into: ByteWriter,
+): void {
   into.varint(count);
   for (let from = 0; from < count; from += chunkSamplesMax) {
     const to = Math.min(count, from + chunkSamplesMax);
@@ -25,7 +28,8 @@ export function writeColumn({ times, epochs, values, histograms, count }: Sample
 /** Replaces what `into` holds. Throws ByteFormatError. */
 export function readColumn(reader: ByteReader, into: SampleColumn): void {
   const count = reader.varint();
-  if (count > reader.remaining * chunkSamplesMax) throw new ByteFormatError(`too few bytes for ${count} samples`);
+  if (count > reader.remaining * chunkSamplesMax)
+    throw new ByteFormatError(`too few bytes for ${count} samples`);
   into.clear();
   into.reserve(count);
   try {

@@ -263,7 +263,14 @@ export class HeadSamples {
     const folds = this.#isWorthFolding(page, i, late - belowFloor);
     const aside = folds ? belowFloor : late;
     for (let k = 0; k < aside; k++)
-      this.addOutOfOrder(slot, times[k] as number, epochs[k] as number, words, k * 2, histograms?.at(k) ?? null);
+      this.addOutOfOrder(
+        slot,
+        times[k] as number,
+        epochs[k] as number,
+        words,
+        k * 2,
+        histograms?.at(k) ?? null,
+      );
     if (aside === count) return count;
     if (aside > 0) column.keep((k) => k >= aside);
     this.#table.cover(shard, column.oldestMs, column.newestMs);

@@ -7,13 +7,13 @@ import type { DataFormat, HistogramColumn, Labels } from '../../../lib/model/ind
 import type { HeadPart } from '../wal/head_part.ts';
 import { snapshotKindMin } from '../wal/record.ts';
 import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
+import { writeColumn } from './column_codec.ts';
 import type { HeadExport } from './head_export.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
-import { writeColumn } from './column_codec.ts';
 import { SampleColumn } from './sample_column.ts';
-import { pageMask, SeriesExtra } from './series_page.ts';
 import { SeriesFlag, SeriesIntake, type SnapshotTarget, type Taken } from './series_intake.ts';
+import { pageMask, SeriesExtra } from './series_page.ts';
 
 /** A part is put together in one step, and written in one piece. */
 const partBytes: number = 32 * 1024;
@@ -95,7 +95,7 @@ export class HeadSnapshots {
         if (this.#samples.isEmpty(slot)) continue;
         const before = body.length;
         body.varsint(id - previousId);
-this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
+        this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
         work += (body.length - before) / (this.#samples.histogramsOf(slot) ? histogramBytesFactor : 1);
         previousId = id;
       }
@@ -137,7 +137,7 @@ this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
       body.reset();
       const stepEnd = Math.min(refs.length, k + seriesPerStep);
       for (let count = 0; k < stepEnd && count < transferredSamplesMax; k++) {
- if (body.length + looseCount * looseSampleBytes >= bytesMax) break;
+        if (body.length + looseCount * looseSampleBytes >= bytesMax) break;
         const slot = series.slotOf(refs[k] as number);
         const [page, i] = [slot < 0 ? undefined : series.page(slot), slot & pageMask];
         if (page?.shard[i] !== shard) continue;
@@ -151,7 +151,7 @@ this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
         oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i), outOfOrder.oldestMs);
         newestMs = Math.max(newestMs, page.newestMs(i), outOfOrder.newestMs);
         body.varsint(1);
-this.#writeSeries(slot, outOfOrder, chunks, body);
+        this.#writeSeries(slot, outOfOrder, chunks, body);
       }
       part.reset();
       writeSeriesPart(chunks, body, part);
@@ -284,4 +284,3 @@ function writeSeriesPart(chunks: ChunkSnapshotWriter, body: ByteWriter, into: By
   chunks.finish(into);
   into.raw(body.bytes.subarray(0, body.length));
 }
-

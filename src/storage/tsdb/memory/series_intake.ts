@@ -86,7 +86,8 @@ export class SeriesIntake {
     if (flags >= SeriesFlag.noChunks * 2) throw new ByteFormatError(`series flags ${flags} are not known`);
     const epochs = (flags & SeriesFlag.epochs) === 0 ? undefined : StepChunks.read(reader);
     const starts = (flags & SeriesFlag.starts) === 0 ? undefined : StepChunks.read(reader);
-    const histograms = (flags & SeriesFlag.histograms) === 0 ? undefined : HistogramSamples.read(reader, slot);
+    const histograms =
+      (flags & SeriesFlag.histograms) === 0 ? undefined : HistogramSamples.read(reader, slot);
     if ((flags & SeriesFlag.outOfOrder) === 0) this.#outOfOrder.clear();
     else readColumn(reader, this.#outOfOrder);
     return { epoch, epochs, starts, histograms, hasChunks: (flags & SeriesFlag.noChunks) === 0 };
@@ -106,7 +107,8 @@ export class SeriesIntake {
     const count = extras.hasChunks ? chunks.read(page, i, reader) : 0;
     const oldestMs = Math.max(target.fromMs, this.#samples.chunks.oldestMs(page, i));
     // Samples below the floor are out of order here, so they cannot stay in chunks.
-    if (isEmpty && oldestMs >= table.get(target.shard, Cell.floorMs)) return this.#adopt(slot, extras, count, target);
+    if (isEmpty && oldestMs >= table.get(target.shard, Cell.floorMs))
+      return this.#adopt(slot, extras, count, target);
     if (slot >= 0) this.#decode(page, i, extras, target.fromMs);
     this.#samples.chunks.clear(page, i);
     return slot < 0 ? 0 : this.#merge(slot, extras.starts);

@@ -103,7 +103,17 @@ export class TsdbShard implements ShardStore {
     this.bySeries = new SeriesReads(shard, { head, blocks, rules });
     this.bucket = new ShardBucket({ blocks, rules, time, pastChanges, clock });
     this.syncSource = new SyncSource(shard, { head, log, blocks, engine, payload });
-    this.syncTarget = new SyncTarget(shard, { head, log, blocks, commit, payload, pastChanges, writer, shardTime, requestMaintenance: () => deps.requestMaintenance(this) });
+    this.syncTarget = new SyncTarget(shard, {
+      head,
+      log,
+      blocks,
+      commit,
+      payload,
+      pastChanges,
+      writer,
+      shardTime,
+      requestMaintenance: () => deps.requestMaintenance(this),
+    });
   }
 
   get isRetired(): boolean {

@@ -161,7 +161,12 @@ export function encodeDeletion(into: ByteWriter, { matchers, fromMs, toMs }: Del
 }
 
 /** In the format of release 0.5.0, the IDs of the part's series must be consecutive. */
-export function encodeHeadPartRecord(into: ByteWriter, ids: readonly number[], part: Uint8Array, format: DataFormat): void {
+export function encodeHeadPartRecord(
+  into: ByteWriter,
+  ids: readonly number[],
+  part: Uint8Array,
+  format: DataFormat,
+): void {
   if (format === '0.5') {
     into.u8(RecordKind.NewHeadPart);
     into.varint(ids[0] as number);

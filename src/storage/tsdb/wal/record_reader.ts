@@ -153,7 +153,8 @@ export function readHeadPartRecord(payload: Uint8Array): HeadPartRecord {
   const reader = new ByteReader(payload.subarray(1));
   const isConsecutive = payload[0] === RecordKind.NewHeadPart;
   const ids = isConsecutive ? [reader.varint()] : [];
-  for (let left = isConsecutive ? 0 : reader.varint(); left > 0; left--) ids.push((ids.at(-1) ?? 0) + reader.varsint());
+  for (let left = isConsecutive ? 0 : reader.varint(); left > 0; left--)
+    ids.push((ids.at(-1) ?? 0) + reader.varsint());
   const part = decodeHeadPart(reader.raw(reader.remaining));
   while (isConsecutive && ids.length < part.series.length) ids.push((ids[0] as number) + ids.length);
   if (ids.length !== part.series.length || ids.some((id) => id < 1 || id > idMax))

@@ -130,6 +130,7 @@ export class ShardWal {
     this.snapshot = new HeadSnapshotStore(shard, deps.commit);
     this.stamps = new StampLog({
       newWriter: () => randomInt(1, 2 ** 48),
+      fail: (violation) => deps.commit.stop(violation),
       // A failure is reported by the writes that follow.
       save: (state) =>
         void deps.commit

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteReader, seededRandom } from '../../../lib/base/index.ts';
-import { type RecordOrigin, StampLog, stampAt } from './stamp_log.ts';
-import { decodeStampState, encodeStampState } from './stamp_state.ts';
+import { type RecordOrigin, StampLog } from './stamp_log.ts';
+import { decodeStampState, encodeStampState, stampAt } from './stamp_state.ts';
 import { hasStamp, noStamps, type Stamp } from './stamps.ts';
 
 let lastWriter = 0;
@@ -22,6 +22,7 @@ class Replica {
 
   #open(): StampLog {
     const log = new StampLog({
+      fail: (violation) => violation,
       newWriter: () => ++lastWriter,
       save: (state) => this.disk.push({ state: encodeStampState(state).finish() }),
     });
@@ -140,6 +141,44 @@ test('a block that a crash has left without its record is found again', () => {
   replica.log.markBlocks({ fromMs: 1, toMs: 2 }, true);
   replica.restart();
   assert.deepEqual([replica.log.arriving?.fromMs, replica.log.arriving?.toMs], [1, 2]);
+});
+
+test('a violated invariant throws before anything is saved', () => {
+  const faults: Record<string, (log: StampLog) => void> = {
+    'every record is noted': (log) => log.note(5, 'own', 0),
+    'no stamp is given twice': (log) => {
+      log.merge(new Map([[lastWriter, 100]]));
+      log.note(4, 'own', 0);
+    },
+    'a new writer has no stamps': (log) => {
+      log.merge(new Map([[lastWriter + 1, 1]]));
+      log.endWriter();
+      log.own();
+    },
+    'checkpoints ascend within the WAL': (log) => {
+      log.checkpoint(4, log.own());
+      log.save();
+    },
+  };
+  for (const [invariant, fault] of Object.entries(faults)) {
+    const replica = new Replica();
+    write(replica, 0, 3);
+    assert.throws(() => fault(replica.log), new RegExp(invariant));
+    assert.equal(replica.disk.length, 4);
+  }
+});
+
+test('a saved state that contradicts itself is forgotten, so that the whole shard is exchanged', () => {
+  const replica = new Replica();
+  write(replica, 0, 3);
+  replica.append([], 'empty');
+  const saved = replica.disk.findLast((one) => 'state' in one) ?? assert.fail();
+  const state = decodeStampState(new ByteReader(saved.state));
+  for (const change of [{ spans: state.spans.toReversed() }, { have: new Map() }]) {
+    saved.state = encodeStampState({ ...state, ...change }).finish();
+    replica.restart();
+    assert.equal(replica.log.missing(state.have)?.span.sequence, 0);
+  }
 });
 
 test('the stamps never hide a sample that another replica lacks, in any order of writes, syncs and losses', () => {

@@ -6,9 +6,13 @@
  * 1. The replica has everything that each stamp in `have` stands for, less deleted and expired samples.
  * 2. Each of its samples came with a record of some span, or with a block at such a record.
  * 3. A span or a checkpoint names only a stamp that stands for its samples.
+ *
+ * What follows from them for the state alone is asserted with each record and before each save.
  */
+import { AssertionError } from '../../../lib/base/index.ts';
 import type { TimeRange } from '../integrity/incident.ts';
-import { type BlockMark, emptyStampState, type Span, type StampState } from './stamp_state.ts';
+import { violatedBy } from './stamp_invariants.ts';
+import { type BlockMark, emptyStampState, type Span, type StampState, stampAt } from './stamp_state.ts';
 import { hasStamp, type Stamp, type StampVector } from './stamps.ts';
 
 /** A replica that has missed more changes of writer, or more deletions, than about half of this gets the whole shard. */
@@ -40,6 +44,8 @@ export interface StampLogDeps {
   /** Writes the state ahead of all later records. */
   readonly save: (state: StampState) => void;
   readonly newWriter: () => number;
+  /** Stops the store, and returns the error to throw. */
+  readonly fail: (violation: AssertionError) => Error;
 }
 
 export class StampLog {
@@ -99,6 +105,8 @@ export class StampLog {
     this.#isStarted = true;
     const span = state.spans.at(-1);
     if (span?.kind === 'stamped') this.#claim(stampAt(span, lastSequence));
+    // Failing would repeat at every start. Without stamps, the replicas exchange the whole shard.
+    if (violatedBy(state, lastSequence) !== undefined) this.forget(lastSequence, true);
   }
 
   /** For data without stamps: that of an earlier release, or what damage has left. */
@@ -141,6 +149,7 @@ export class StampLog {
 
   #beginWriter(): Stamp {
     const stamp = { writer: this.#deps.newWriter(), number: 1 };
+    if (hasStamp(this.have, stamp)) this.#violated('a new writer has no stamps yet');
     this.#claim(stamp);
     this.checkpoint(this.#lastSequence, stamp);
     return stamp;
@@ -149,7 +158,10 @@ export class StampLog {
   /** To be called ahead of each record. */
   note(sequence: number, origin: RecordOrigin, lastDeletion: number): void {
     const { spans } = this.#state;
+    if (sequence !== this.#lastSequence + 1) this.#violated('every record is noted, in order');
     const [kind, stamp] = this.#labelOf(origin);
+    if (origin === 'own' && kind === 'stamped' && hasStamp(this.have, stamp))
+      this.#violated('no stamp is given twice');
     const last = this.#isOpen ? spans.at(-1) : undefined;
     const isAlike =
       last?.kind === kind &&
@@ -239,7 +251,15 @@ export class StampLog {
 
   save(): void {
     this.#fold();
+    const invariant = violatedBy(this.#state, this.#lastSequence);
+    if (invariant !== undefined) this.#violated(invariant);
     if (this.#isStarted) this.#deps.save(this.#state);
+  }
+
+  #violated(invariant: string): never {
+    throw this.#deps.fail(
+      new AssertionError(`stamp invariant violated after record ${this.#lastSequence}: ${invariant}`),
+    );
   }
 
   /** Whatever is dropped here only makes a later sync send more. */
@@ -268,12 +288,6 @@ const baseSpan: Span = { sequence: 0, kind: 'unknown', stamp: noStamp, lastDelet
 const hull = (a: TimeRange, b: TimeRange): TimeRange => ({
   fromMs: Math.min(a.fromMs, b.fromMs),
   toMs: Math.max(a.toMs, b.toMs),
-});
-
-/** For a record of a `stamped` span. */
-export const stampAt = (span: Span, sequence: number): Stamp => ({
-  writer: span.stamp.writer,
-  number: span.stamp.number + sequence - span.sequence,
 });
 
 /** The first sequence that the stamps do not cover, if the span went on for ever. */

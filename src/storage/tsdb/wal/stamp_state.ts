@@ -22,6 +22,12 @@ export interface Span {
   readonly lastDeletion: number;
 }
 
+/** For a record of a `stamped` span. */
+export const stampAt = (span: Span, sequence: number): Stamp => ({
+  writer: span.stamp.writer,
+  number: span.stamp.number + sequence - span.sequence,
+});
+
 /** A replica with the stamp has everything that this one had at the sequence. */
 export interface Checkpoint {
   readonly sequence: number;

@@ -70,7 +70,7 @@ export class BlockCopies {
             yield { ...copy, lastDeletion };
         else {
           const copy = await copyOfStored(block, set.format);
- const { file } = copy;
+          const { file } = copy;
           yield {
             ...copy,
             lastDeletion,

@@ -6,9 +6,9 @@ import type { BlockSet } from '../block_set.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { blockRangeMs } from '../limits.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
-import { type BlockCopy } from './block_copy.ts';
-import { type BlockIntake } from './block_intake.ts';
+import type { BlockCopy } from './block_copy.ts';
 import { readHead } from './block_head.ts';
+import type { BlockIntake } from './block_intake.ts';
 
 const W = blockRangeMs;
 const up = { __name__: 'up', job: 'a' };
@@ -16,7 +16,11 @@ const isUp = Matcher.create(MatchType.Equal, '__name__', 'up');
 const isDown = Matcher.create(MatchType.Equal, '__name__', 'down');
 
 /** Some hundred series, so that there are several pages and, with columns of noise, several pieces. */
-async function filledSet(disk = new MemoryDisk(), written: DataFormat = '0.6', blocks = 3): Promise<BlockSet> {
+async function filledSet(
+  disk = new MemoryDisk(),
+  written: DataFormat = '0.6',
+  blocks = 3,
+): Promise<BlockSet> {
   const set = await openSet(disk, { format: { written } });
   for (let at = 0; at < blocks; at++) {
     const series = Array.from({ length: 800 }, (_, i) =>
@@ -46,7 +50,10 @@ async function piecesOf(copy: BlockCopy): Promise<Uint8Array[]> {
 }
 
 /** Begins to take the first block of a filled set. */
-async function begun(to: BlockSet, format?: DataFormat): Promise<{ intake: BlockIntake; pieces: Uint8Array[] }> {
+async function begun(
+  to: BlockSet,
+  format?: DataFormat,
+): Promise<{ intake: BlockIntake; pieces: Uint8Array[] }> {
   let result: { intake: BlockIntake; pieces: Uint8Array[] } | undefined;
   await firstCopy(await filledSet(undefined, format, 1), async (copy) => {
     const intake = await to.receive(copy.head);

@@ -79,4 +79,3 @@ async function checksumOf(block: Block): Promise<number> {
   if (sum === 0) for await (const { bytes } of indexItems(block)) sum = crc32(bytes, sum);
   return sum;
 }
-

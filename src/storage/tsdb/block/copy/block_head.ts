@@ -44,7 +44,6 @@ export function digestsIn(bytes: Uint8Array, header: BlockHeader): Digests | und
   return isIntact ? readDigests(new ByteReader(digests)) : undefined;
 }
 
-
 /** Empty unless the block is sent as its file. Throws BlockError (`window_damaged`). */
 export function trailerIn(head: Uint8Array, header: BlockHeader): Uint8Array {
   if (header.sequence !== 0) throw damaged('the header of a copied block', 'it has a sequence');

@@ -59,9 +59,7 @@ export class BlockIntake {
     this.#last = result.catch(() => undefined);
     return result;
   }
-
 }
 
 export const mustBeSentAgain = (): BlockError =>
   new BlockError(blockErrorCodes.unreadable, 'a copied block must be sent again');
-

@@ -6,7 +6,13 @@ import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader } from '../../../../lib/base/index.ts';
 import type { FileTree } from '../../../../lib/disk/index.ts';
 import { openTimesPage } from '../../page/times_columns.ts';
-import { type BlockHeader, type ChunkSection, encodeHeader, sectionsOfChunks } from '../format/block_header.ts';
+import { damaged } from '../errors.ts';
+import {
+  type BlockHeader,
+  type ChunkSection,
+  encodeHeader,
+  sectionsOfChunks,
+} from '../format/block_header.ts';
 import { openChunk, Section } from '../index/chunk_frame.ts';
 import { parsePages } from '../index/index_chunks.ts';
 import { trusting } from '../read/block_source.ts';
@@ -15,7 +21,6 @@ import { portableChunkKey, type WrittenBlock } from '../stored/contents.ts';
 import { decodeTrailer, type ItemList, temporaryFileName } from '../stored/file_format.ts';
 import { FileContents } from '../stored/file_reader.ts';
 import { syncBytes } from '../stored/file_sink.ts';
-import { damaged } from '../errors.ts';
 import { type Assembler, mustBeSentAgain } from './block_intake.ts';
 
 /** A piece ends with the item that reaches this size. */
@@ -47,7 +52,8 @@ export class FileItems {
     this.#name = `the file of a copied block at ${header.startMs} ms`;
     const { labelFilter, offsets } = trusting(this.#name, () => {
       const decoded = decodeTrailer(trailer);
-      const isSame = Buffer.compare(encodeHeader(decoded.header), encodeHeader({ ...header, sequence: 0 })) === 0;
+      const isSame =
+        Buffer.compare(encodeHeader(decoded.header), encodeHeader({ ...header, sequence: 0 })) === 0;
       if (isSame && decoded.header.startMs === header.startMs) return decoded;
       throw new ByteFormatError('the trailer is that of another block');
     });
@@ -97,7 +103,8 @@ export class FileItems {
 
   #itemAt(offset: number): Item {
     const item = this.#byOffset.get(offset);
-    if (item === undefined || item.end <= offset) throw damaged(this.#name, `no item begins at byte ${offset}`);
+    if (item === undefined || item.end <= offset)
+      throw damaged(this.#name, `no item begins at byte ${offset}`);
     return item;
   }
 

@@ -22,7 +22,7 @@ import { ColumnArena } from '../read/column_arena.ts';
 import { columnsOf, partOf } from '../read/select_blocks.ts';
 import { mergeParts, type SeriesPart } from '../read/series_part.ts';
 import { MemoryContents } from '../stored/contents.ts';
-import { type BlockCopy } from './block_copy.ts';
+import type { BlockCopy } from './block_copy.ts';
 import { readHead } from './block_head.ts';
 import { ItemAssembler } from './item_pieces.ts';
 import { blockIn, copyOfSeries } from './memory_block.ts';

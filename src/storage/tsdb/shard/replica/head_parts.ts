@@ -1,10 +1,10 @@
 /** Sends a head to another replica in its compressed form, and takes it in there. */
 import { ByteFormatError } from '../../../../lib/base/index.ts';
 import { type DataFormat, SymbolTable } from '../../../../lib/model/index.ts';
-import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
-import type { Taken } from '../../memory/series_intake.ts';
+import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import { HeadStore } from '../../memory/head_store.ts';
+import type { Taken } from '../../memory/series_intake.ts';
 import { encodeHeadPart, type HeadPart } from '../../wal/head_part.ts';
 import { Batches, type ExportedBatch } from './export.ts';
 
@@ -42,7 +42,10 @@ export function mergePart(
 }
 
 /** Throws ByteFormatError. */
-export function* batchesOfPart(part: HeadPart, isWanted = (_: HeadExport): boolean => true): Generator<ExportedBatch> {
+export function* batchesOfPart(
+  part: HeadPart,
+  isWanted = (_: HeadExport): boolean => true,
+): Generator<ExportedBatch> {
   const batches = new Batches(batchSamples);
   for (const one of headOf(part).head.exportSeries(0)) if (isWanted(one)) yield* batches.add(one);
   yield* batches.rest();

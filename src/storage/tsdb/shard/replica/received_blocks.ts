@@ -2,8 +2,8 @@
 import type { Clock } from '../../../../lib/base/index.ts';
 import type { PastChanges } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
-import { type BlockIntake } from '../../block/copy/block_intake.ts';
 import { readHead } from '../../block/copy/block_head.ts';
+import type { BlockIntake } from '../../block/copy/block_intake.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
 import { blocksOfDayMax, compactedBlockRangeMs, importedEpoch } from '../../block/limits.ts';
 import type { GroupCommit } from '../../group_commit.ts';

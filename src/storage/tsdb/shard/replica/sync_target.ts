@@ -1,9 +1,8 @@
 /** Takes in what a sync brings besides records and blocks, and keeps the shard's stamps. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { Labels, PastChanges } from '../../../../lib/model/index.ts';
-import type { BlockHeader } from '../../block/format/block_header.ts';
 import type { BlockSet } from '../../block/block_set.ts';
-import type { ShardTime } from '../shard_time.ts';
+import type { BlockHeader } from '../../block/format/block_header.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
 import type { TimeRange } from '../../integrity/incident.ts';
@@ -13,6 +12,7 @@ import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from
 import type { ShardWal } from '../../wal/shard_wal.ts';
 import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
 import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
+import type { ShardTime } from '../shard_time.ts';
 import type { ShardWriter } from '../write/shard_writer.ts';
 import type { AppendOutcome } from '../write/verdicts.ts';
 import type { ExportedBatch } from './export.ts';
@@ -151,7 +151,11 @@ export class SyncTarget {
    * Undefined if its samples have to be seen one by one: its `batchesOf` are to be appended then. Throws StoreError and
    * ByteFormatError.
    */
-  appendHeadPart(bytes: Uint8Array, origin: ForeignOrigin | 'own', nowMs: number): Promise<unknown> | undefined {
+  appendHeadPart(
+    bytes: Uint8Array,
+    origin: ForeignOrigin | 'own',
+    nowMs: number,
+  ): Promise<unknown> | undefined {
     const { head, log, blocks, commit, payload, pastChanges, writer, shardTime } = this.#deps;
     writer.assertWritable();
     commit.assertHasRoom();
@@ -202,7 +206,10 @@ export class SyncTarget {
   /** Leaves out the series whose samples are all here. Throws ByteFormatError. */
   batchesOf(headPart: Uint8Array): Iterable<ExportedBatch> {
     const { head } = this.#deps;
-    return batchesOfPart(decodeHeadPart(headPart), (series) => !head.snapshots.intake.hasAll(head.find(this.#shard, series.labels), series));
+    return batchesOfPart(
+      decodeHeadPart(headPart),
+      (series) => !head.snapshots.intake.hasAll(head.find(this.#shard, series.labels), series),
+    );
   }
 }
 

@@ -6,11 +6,7 @@
  */
 
 import { ByteFormatError } from '../../../../lib/base/index.ts';
-import {
-  type BatchMetadata,
-  type Labels,
-  type Matcher,
-} from '../../../../lib/model/index.ts';
+import type { BatchMetadata, Labels, Matcher } from '../../../../lib/model/index.ts';
 import type { ExemplarRing } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { Verdict } from '../../memory/verdict.ts';
@@ -95,7 +91,8 @@ export class HeadReplay implements RecordSink {
       if (ref < 0) throw new ByteFormatError(`series ${id} is unknown`);
       return ref;
     };
-    if (this.#head.snapshots.take([part], { shard: this.#shard, fromMs, refOf }).hasStartTimes) this.#hasStartTimes = true;
+    if (this.#head.snapshots.take([part], { shard: this.#shard, fromMs, refOf }).hasStartTimes)
+      this.#hasStartTimes = true;
   }
 
   headPart(part: HeadPart, ids: readonly number[], fromMs: number): void {
@@ -103,7 +100,8 @@ export class HeadReplay implements RecordSink {
     this.#drain();
     this.#mayHaveEmptySeries = true;
     const refs = ids.map((id) => this.#refOf(this.#numbers.get(id)));
-    if (mergePart(this.#head, part, { shard: this.#shard, fromMs, refs }).hasStartTimes) this.#hasStartTimes = true;
+    if (mergePart(this.#head, part, { shard: this.#shard, fromMs, refs }).hasStartTimes)
+      this.#hasStartTimes = true;
   }
 
   define(id: number, labels: Labels): void {
