@@ -15,3 +15,8 @@ export function noteStreamed(bytes: number): void {
   streamedBytes = 0;
   globalThis.gc?.({ type: 'minor' });
 }
+
+/** Frees the whole buffer behind `bytes` at once. One that has waited for I/O is old by then, and would need a full collection. */
+export function freeBuffer(bytes: Uint8Array): void {
+  (bytes.buffer as ArrayBuffer).transfer(0);
+}

@@ -3,7 +3,7 @@ export { ByteBudget } from './byte_budget.ts';
 export { ByteFormatError, ByteReader, ByteWriter, concatBytes, copyBytes, sameBytes } from './bytes.ts';
 export { type Clock, delay, pause, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
-export { noteStreamed } from './dead_buffers.ts';
+export { freeBuffer, noteStreamed } from './dead_buffers.ts';
 export { CodedError, errorText } from './errors.ts';
 export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';

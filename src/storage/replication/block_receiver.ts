@@ -1,8 +1,21 @@
 /** Receives the blocks of a ShardActor, one at a time. */
-import { type Clock, CodedError, errorText, type Logger, noteStreamed } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  freeBuffer,
+  type Logger,
+  noteStreamed,
+} from '../../lib/base/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 import type { ClusterView } from '../shards/index.ts';
-import { type BlockIntake, type BlockOptions, isSplitError, type ShardStore } from '../tsdb/index.ts';
+import {
+  type BlockIntake,
+  type BlockOptions,
+  filePieceBytes,
+  isSplitError,
+  type ShardStore,
+} from '../tsdb/index.ts';
 import type { FrameStatus, ReplicaFrame } from './frames.ts';
 
 interface Deps {
@@ -23,6 +36,13 @@ export function warnUnstored(log: Logger, shard: number, error: unknown): void {
 /** For a block from the owner: see `BlockRoute.record`. */
 export const blockOriginOf = ({ place }: ReplicaFrame): NonNullable<BlockOptions['origin']> =>
   place === undefined ? {} : place.index === 0 ? 'earlier' : 'later';
+
+async function putPiece(intake: BlockIntake, piece: Uint8Array): Promise<'ok'> {
+  await intake.put(piece);
+  // A full piece is alone in its message, and a message of that size has its own buffer.
+  if (!intake.keepsPieces && piece.length >= filePieceBytes) freeBuffer(piece);
+  return 'ok';
+}
 
 export class BlockReceiver {
   readonly #store: ShardStore;
@@ -61,7 +81,7 @@ export class BlockReceiver {
         return kind === 'blockEnd' && (await this.#store.hasBlock(bytes)) ? 'hasBlock' : 'noBlock';
       block.lastFrameMs = nowMs;
       noteStreamed(bytes.length);
-      if (kind === 'piece') return await block.intake.put(bytes).then(() => 'ok');
+      if (kind === 'piece') return await putPiece(block.intake, bytes);
       await block.intake.end(bytes);
     } catch (error) {
       warnUnstored(this.#deps.log, shard, error);

@@ -86,8 +86,7 @@ export class ChannelClient {
       const { deadlineMs, isUrgent = false, isReplaceable = false } = request;
       const id = ++this.#lastId;
       const parts = [encodeHeader(request, this.#speed.isSlow), request.payload];
-      const stable = Framer.sendsWhole(parts, isUrgent) ? parts : parts.map((part) => new Uint8Array(part));
-      this.#framer.send(messageTypes.request, id, stable, isUrgent);
+      this.#framer.sendCopy(messageTypes.request, id, parts, isUrgent);
       const onAbort = (): void => this.#cancel(id, signal?.reason);
       signal?.addEventListener('abort', onAbort, { once: true });
       const startMs = clock.monotonicMs();

@@ -5,7 +5,7 @@
  * Urgent and small messages are sent whole and in order. The others are cut into chunks and take turns, and only
  * while less than a window is unacknowledged, so an urgent message never waits behind more than that window.
  */
-import { ByteReader, ByteWriter, type CodedError, errorText } from '../../base/index.ts';
+import { ByteReader, ByteWriter, type CodedError, errorText, freeBuffer } from '../../base/index.ts';
 import { ClusterFormatError } from '../errors.ts';
 import type { Pipe } from './pipe.ts';
 
@@ -109,6 +109,14 @@ export class Framer {
     if (packet.length >= windowBytes) this.#sendPacket();
   }
 
+  /** Like `send`, but the parts may change once it returns. */
+  sendCopy(type: number, id: number, parts: readonly Uint8Array[], isUrgent: boolean): void {
+    const stable = Framer.sendsWhole(parts, isUrgent) ? parts : parts.map((part) => new Uint8Array(part));
+    this.send(type, id, stable, isUrgent);
+    const chunked = this.#outgoing.get(id);
+    if (chunked !== undefined) chunked.onComplete = () => stable.forEach(freeBuffer);
+  }
+
   /** Stops sending a chunked message. */
   discard(id: number): void {
     if (this.#outgoing.delete(id)) this.#frame(frameTypes.discard, id);
@@ -142,7 +150,8 @@ export class Framer {
       if (this.#unacknowledgedBytes >= windowBytes) break;
       this.#frame(frameTypes.chunk, id).block(message.next(chunkBytes));
       this.#outgoing.delete(id);
-      if (!message.isComplete) this.#outgoing.set(id, message);
+      if (message.isComplete) message.onComplete?.(sizeOf(message.parts));
+      else this.#outgoing.set(id, message);
       if (this.#packet.length >= chunkBytes) this.#sendPacket();
     }
     this.#isFlushDue = false;

@@ -16,8 +16,8 @@ export interface RequestContext {
 }
 
 /**
- * Called in the order in which requests arrive. The payload may share the memory of a packet, so its buffer must not
- * be transferred. The responses must not change afterwards.
+ * Called in the order in which requests arrive. Unless it came in chunks, the payload may share the memory of a packet,
+ * and its buffer must not be transferred. The responses must not change afterwards.
  */
 export type Serve = (request: ChannelRequest, context: RequestContext) => Promise<readonly Uint8Array[]>;
 

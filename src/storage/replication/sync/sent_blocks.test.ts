@@ -38,14 +38,14 @@ const items: BlockCopy = {
   head: new Uint8Array(),
   samples: 1,
   async *pieces() {
-    yield* Array(20).fill(new Uint8Array(filePieceBytes));
+    for (let i = 0; i < 20; i++) yield new Uint8Array(filePieceBytes);
   },
 };
 const file: BlockCopy = { ...items, file: { verify: async () => {} } };
 
 test('several pieces of a file are in flight unless the link is slow, and its end waits for all', async () => {
   const { counts } = await send(file, 10);
-  assert.deepEqual([Math.max(...counts), counts.at(-1), counts.length], [6, 1, 22]);
+  assert.deepEqual([Math.max(...counts), counts.at(-1), counts.length], [4, 1, 22]);
   assert.equal(Math.max(...(await send(file, 2_000)).counts.slice(3)), 1);
   assert.equal(Math.max(...(await send(items, 10)).counts), 1);
 });

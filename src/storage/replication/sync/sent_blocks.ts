@@ -2,7 +2,14 @@
  * Sends a block unchanged to another node: its header, which the receiver may recognize, then the pieces, then the header
  * again, with its digests. These are bulk requests, so that live records need not wait.
  */
-import { backoffMs, type Clock, delay, noteStreamed, type Random } from '../../../lib/base/index.ts';
+import {
+  backoffMs,
+  type Clock,
+  delay,
+  freeBuffer,
+  noteStreamed,
+  type Random,
+} from '../../../lib/base/index.ts';
 import type { PeerChannel } from '../../shards/index.ts';
 import { type BlockCopy, filePieceBytes } from '../../tsdb/index.ts';
 import { decodeStatuses, encodeFrames, frameOf, type ReplicaFrame } from '../frames.ts';
@@ -16,7 +23,7 @@ const messageBytes = filePieceBytes;
  * The messages of a file that are in flight. They share the link, so on a slow one all would miss their deadline: each quick
  * response allows one more, and a slow one only `min`.
  */
-const inFlightLimits = { min: 1, first: 2, max: 6, quickMs: 500 } as const;
+const inFlightLimits = { min: 1, first: 2, max: 4, quickMs: 500 } as const;
 
 export interface BlockRoute {
   readonly node: string;
@@ -85,6 +92,7 @@ async function sendPieces(
       const sentMs = clock.monotonicMs();
       const sent: Promise<void> = send(pieces).then((delivery) => {
         inFlight.delete(sent);
+        if (copy.file !== undefined) pieces.forEach(freeBuffer);
         allowed = clock.monotonicMs() - sentMs < quickMs ? Math.min(max, allowed + 1) : min;
         if (delivery !== 'ok') refusal ??= delivery;
       });

@@ -24,8 +24,8 @@ export interface BlockCopy {
    */
   pieces(): AsyncIterable<Uint8Array>;
   /**
-   * Set if the pieces are ranges of the block's file, which may arrive in any order and are read unchecked. `verify` checks
-   * the sender's file, and throws like `pieces`.
+   * Set if the pieces are ranges of the block's file, each in its own buffer. They may arrive in any order, and are read
+   * unchecked: `verify` checks the sender's file, and throws like `pieces`.
    */
   readonly file?: { verify(): Promise<void> } | undefined;
   /** The head, followed by the stored digests if there are any. They save the receiver from decoding the block. */

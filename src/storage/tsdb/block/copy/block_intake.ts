@@ -5,6 +5,8 @@ import { digestsIn } from './block_head.ts';
 
 /** Puts a block together from its pieces. The calls do not overlap. */
 export interface Assembler {
+  /** Whether a piece's memory is still in use after `put`. */
+  readonly keepsPieces: boolean;
   put(piece: Uint8Array): Promise<void>;
   finish(): Promise<WrittenBlock>;
   abandon(): Promise<void>;
@@ -24,6 +26,10 @@ export class BlockIntake {
     this.header = header;
     this.#assembler = assembler;
     this.#add = add;
+  }
+
+  get keepsPieces(): boolean {
+    return this.#assembler.keepsPieces;
   }
 
   /** One that came already is left out. Throws BlockError (`window_damaged`), and the disk's errors. */

@@ -122,6 +122,7 @@ export class FileItems {
 
 /** Writes the pieces of a file under its temporary name. After any failure the file is deleted at once, because the disk may be full. */
 export class FileAssembler implements Assembler {
+  readonly keepsPieces = false;
   readonly #shard: number;
   readonly #items: FileItems;
   readonly #files: FileTree;

@@ -46,6 +46,7 @@ class PieceWriter {
 
 /** The pieces must come in order. */
 export class ItemAssembler implements Assembler {
+  readonly keepsPieces = true;
   readonly #header: BlockHeader;
   readonly #sink: BlockSink;
   #nextPiece = 0;

@@ -67,11 +67,16 @@ export async function copyBlocks(from: BlockSet, to: BlockSet): Promise<number> 
   for await (const copy of from.copies.except(new Set())) {
     const intake = await to.receive(copy.head);
     if (intake === undefined) continue;
-    for await (const piece of copy.pieces()) {
-      await intake.put(piece);
-      pieces++;
+    try {
+      for await (const piece of copy.pieces()) {
+        await intake.put(piece);
+        pieces++;
+      }
+      await intake.end();
+    } catch (error) {
+      await copy.file?.verify();
+      throw error;
     }
-    await intake.end();
   }
   return pieces;
 }

@@ -12,7 +12,6 @@ import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from
 import type { ShardWal } from '../../wal/shard_wal.ts';
 import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
 import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
-import type { ShardTime } from '../shard_time.ts';
 import type { ShardWriter } from '../write/shard_writer.ts';
 import type { AppendOutcome } from '../write/verdicts.ts';
 import type { ExportedBatch } from './export.ts';
@@ -27,7 +26,11 @@ interface Deps {
   readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly writer: ShardWriter;
   readonly blocks: Pick<BlockSet, 'format'>;
-  readonly shardTime: ShardTime;
+  readonly shardTime: {
+    noteAppend(nowMs: number): void;
+    isOverfull(): boolean;
+    admitRules(options: { epoch: number; nowMs: number; bypassOutOfOrder: true }): { floorMs: number };
+  };
   readonly requestMaintenance: () => Promise<void>;
 }
 
