@@ -174,3 +174,17 @@ test('a syntax error in a target file has its file, line and column', async () =
     /comma\.json.*line 2, column 21: /,
   );
 });
+
+test('a duplicate rule fails the check only with --lint-fatal', async () => {
+  const path = await file('twice.yml', 'groups: [{name: g, rules: [&r {record: a, expr: up}, *r]}]');
+  const { exitCode, error } = await check('rules', path);
+  assert.match(error, /WARNING: lint error 1 duplicate rule/);
+  assert.deepEqual([exitCode, (await check('rules', '--lint-fatal', path)).exitCode], [0, 3]);
+});
+
+test('--ignore-unknown-fields still checks the rules of an object', async () => {
+  const head = 'apiVersion: monitoring.coreos.com/v1\nkind: PrometheusRule\nmetadata: {name: n}\n';
+  const spec = 'spec: {groups: [{name: g, owner: me, rules: [{record: a, expr: up}]}]}';
+  const { out } = await check('rules', '--ignore-unknown-fields', await file('object.yml', head + spec));
+  assert.match(out, /SUCCESS: 1 rules found/);
+});
