@@ -15,6 +15,7 @@ import {
   type Registry,
   repeat,
   type Timer,
+  untilAborted,
 } from '../../lib/base/index.ts';
 import { bucketReason } from '../../lib/model/index.ts';
 import { ArchivedError, type Bucket, isBucketUrl } from '../objects/index.ts';
@@ -288,12 +289,3 @@ export class BucketClient implements OutsideWork {
 }
 
 const reasonOf = (error: unknown): string => errorText(error).replace('--s3', '--storage.bucket.s3');
-
-function untilAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason);
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort);
-    void promise.then(resolve, reject).then(() => signal.removeEventListener('abort', onAbort));
-  });
-}
