@@ -1,5 +1,7 @@
 export { AlertService } from './alerts/alert_service.ts';
 export { PeerAttempts } from './alerts/peer_attempts.ts';
+export { TeamEditor } from './alerts/team_editor.ts';
+export { TeamRouting } from './alerts/team_routing.ts';
 export { controlProps } from './control/control_actor.ts';
 export { LocalWorkers } from './control/local_workers.ts';
 export { type CreateDiscovery, DiscoveryManager } from './discovery/discovery_manager.ts';

@@ -26,6 +26,7 @@ const alertingSpaces: ReadonlySet<EntrySpace> = new Set([
   'alert',
   'rule',
   'history',
+  'alertmanagerConfig',
 ]);
 
 interface Deps {

@@ -12,6 +12,7 @@ import {
   entryRetentionMs,
   markShadow,
   Notifiers,
+  type NotifiersDeps,
   type NotifyFailure,
   type NotifyRequest,
   type Retries,
@@ -73,6 +74,7 @@ export interface AlertServiceDeps {
   readonly link: NodeLink;
   readonly cluster: ClusterParts<'admin' | 'events' | 'nodeId' | 'raft' | 'shards'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
+  readonly teamHosts?: NotifiersDeps['teamHosts'];
   readonly peers?: PeerAttempts;
   /** Replaces the configured integrations. */
   readonly notify?: Notifiers['notify'] | undefined;
@@ -240,7 +242,9 @@ export class AlertService {
     const before = this.#dispatching;
     const { log } = this.#deps;
     this.#dispatching =
-      config === undefined ? undefined : { config, notifiers: new Notifiers(config, this.#deps) };
+      config === undefined
+        ? undefined
+        : { config, notifiers: new Notifiers(config, this.#deps, before?.notifiers) };
     before?.notifiers
       .close()
       .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
@@ -343,10 +347,12 @@ export class AlertService {
   /** Only the node that sends notifications reports failures, because only it sees them end. */
   problems(): Problem[] {
     if (this.#actor === undefined) return [];
+    const ofTeams = this.#dispatching?.config.receivers.filter(({ team }) => team) ?? [];
     const failing = this.#failures.list().map(
       ({ destination, reason }): Problem => ({
         code: 'notifications_failing',
-        severity: 'error',
+        // A team's mistake does not impair the cluster.
+        severity: ofTeams.some(({ name }) => destination.startsWith(`${name} (`)) ? 'warning' : 'error',
         message: `Notifications to the receiver ${destination} fail: ${reason}`,
       }),
     );

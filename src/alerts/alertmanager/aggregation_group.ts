@@ -35,13 +35,14 @@ export class AggregationGroup {
   }
 
   /** Takes over the state that the same group had before a reload. */
-  inherit(before: AggregationGroup): void {
+  inherit(before: AggregationGroup, nowMs: number): void {
     this.nextFlushMs = before.nextFlushMs;
     this.hasFlushed = before.hasFlushed;
     this.errors = before.errors;
     this.#flushes = before.#flushes;
     for (const [fingerprint, alert] of before.alerts) {
-      if (!this.alerts.has(fingerprint)) this.alerts.set(fingerprint, alert);
+      // A firing alert that now takes another route gets no updates here, and would seem to resolve.
+      if (!this.alerts.has(fingerprint) && isResolved(alert, nowMs)) this.alerts.set(fingerprint, alert);
     }
   }
 

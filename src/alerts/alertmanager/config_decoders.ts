@@ -5,6 +5,7 @@ import {
   type DecodeOptions,
   type Decoder,
   decode,
+  decodeValue,
   decodeYaml,
   type Fields,
   type HttpClientConfig,
@@ -334,6 +335,14 @@ const eventRecorder = decode.object<{
   kafkaOutputs: field<readonly unknown[]>('kafka_outputs', list(kafkaOutput)),
   stdoutOutputs: field<readonly unknown[]>('stdout_outputs', list(decode.object({}))),
 });
+
+/** As `parseAlertmanagerConfig`, from parsed JSON. */
+export const decodeAlertmanagerConfig = (value: object, file: string): AlertmanagerConfig =>
+  decodeValue(
+    value,
+    mainConfig(() => undefined),
+    { file },
+  ).value;
 
 /** Reads the text of an alertmanager.yml. Throws ConfigError with everything that is wrong. */
 export function parseAlertmanagerConfig(

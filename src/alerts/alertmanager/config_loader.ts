@@ -129,7 +129,7 @@ function* receiverWarnings(config: AlertmanagerConfig, templates: NotificationTe
 /** A password may contain `{{`, and must not be quoted in a warning. */
 const credentialField = /^(?:httpConfig|tlsConfig|sigv4)$|password|secret|token|key$/i;
 
-function templatesIn(value: unknown): string[] {
+export function templatesIn(value: unknown): string[] {
   if (typeof value === 'string') return value.includes('{{') ? [value] : [];
   return Object.entries(value ?? {}).flatMap(([name, item]) =>
     credentialField.test(name) ? [] : templatesIn(item),

@@ -1,6 +1,20 @@
 // What alertmanager.yml says once defaults are filled in and receivers have inherited from `global`. Plain
 // data that survives a structured clone.
 import type { HttpClientConfig, TlsConfig } from '../../lib/config/index.ts';
+import type { SeriesScope } from '../../lib/model/index.ts';
+
+/** The owner of a route, receiver or inhibition rule that was stored through the API. */
+export interface Team {
+  /** Such as `user:shop` or `tenant:eu`. */
+  readonly id: string;
+  /** The alerts that it sees. */
+  readonly scope: SeriesScope;
+  /** The file's routes do not get its alerts. */
+  readonly isExclusive: boolean;
+  readonly templateFiles: readonly TemplateFile[];
+  /** To be kept out of errors. */
+  readonly secrets: readonly string[];
+}
 
 export interface MatcherConfig {
   readonly name: string;
@@ -11,6 +25,12 @@ export interface MatcherConfig {
 
 /** A node of the routing tree. Undefined intervals and `groupBy` are inherited from the parent. */
 export interface Route {
+  /** Set on a team's top route. */
+  readonly team?: Team;
+  /** Set on the top route of an AlertmanagerConfig object. */
+  readonly isOfObject?: true;
+  /** Replaces the matchers in group keys. */
+  readonly key?: string;
   /** Empty: the parent's receiver. */
   readonly receiver: string;
   /** undefined: inherited; the root's default is no labels. */
@@ -34,6 +54,7 @@ export interface Route {
 }
 
 export interface InhibitRule {
+  readonly team?: Team;
   readonly name: string;
   readonly sourceMatchers: readonly MatcherConfig[];
   readonly targetMatchers: readonly MatcherConfig[];

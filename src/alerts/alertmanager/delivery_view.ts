@@ -116,8 +116,13 @@ export function deliveryView(
     if (members.length === 0) continue;
     const statuses = dispatcher.statusOf(group);
     const mutedBy = dispatcher.muting.routeMutedBy(group.route.options, nowMs);
-    for (const { alert, deliveries } of members)
-      deliveries.push(...deliveriesOf(alert, group, statuses, mutedBy));
+    const { team } = group.route.options;
+    for (const { alert, deliveries } of members) {
+      const labels = group.alerts.get(alert.fingerprint)?.labels;
+      const source = team && labels && dispatcher.muting.inhibitor.inhibitedBy(labels, nowMs, team.id);
+      const status = source ? { ...alert.status, inhibitedBy: [source] } : alert.status;
+      deliveries.push(...deliveriesOf({ ...alert, status }, group, statuses, mutedBy));
+    }
   }
   return [...views.values()].map(({ alert: { fingerprint, labels }, deliveries }) => ({
     fingerprint,

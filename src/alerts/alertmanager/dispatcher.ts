@@ -290,8 +290,9 @@ export class Dispatcher {
       return [];
     }
     const group = new AggregationGroup(route, labels, 0);
-    if (!this.#groups.add(group, alert.consumer)) {
-      this.#options.onRefusal?.('alert_groups', alert.consumer ?? '');
+    const consumer = route.options.team?.id ?? alert.consumer;
+    if (!this.#groups.add(group, consumer)) {
+      this.#options.onRefusal?.('alert_groups', consumer ?? '');
       this.#options.metrics?.limited.inc();
       return [warning('alert refused: too many aggregation groups', { groupsMax })];
     }
@@ -592,7 +593,7 @@ export class Dispatcher {
     }
     for (const group of this.#groups.values()) {
       const same = before.get(group.id);
-      if (same !== undefined) group.inherit(same);
+      if (same !== undefined) group.inherit(same, nowMs);
     }
     this.#schedule = new FlushSchedule(this.#groups.values());
     return effects;

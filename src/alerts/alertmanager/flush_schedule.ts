@@ -11,7 +11,7 @@ interface Waiting {
 
 function laneOf({ route, alerts }: AggregationGroup): string[] {
   const [alert] = alerts.values();
-  return [alert?.consumer ?? '', route.id, alert?.labels.get('alertname') ?? ''];
+  return [route.options.team?.id ?? alert?.consumer ?? '', route.id, alert?.labels.get('alertname') ?? ''];
 }
 
 export class FlushSchedule {

@@ -20,6 +20,7 @@ export {
   parseMatchers,
 } from './config.ts';
 export { loadAlertmanagerConfig } from './config_loader.ts';
+export type { Team } from './config_types.ts';
 export { type Decision, decideNotification } from './dedup.ts';
 export { deliveryView } from './delivery_view.ts';
 export { Dispatcher, type DispatcherOptions, defaultStartDelayMs } from './dispatcher.ts';
@@ -49,6 +50,7 @@ export {
 } from './notification_log.ts';
 export { Notifiers, type NotifiersDeps, type NotifyPeers, type Retries } from './notifiers/notifiers.ts';
 export { createPostClient, type PostClient } from './notifiers/post_client.ts';
+export { teamHosts } from './notifiers/team_guard.ts';
 export { sendTestNotification } from './notifiers/test_notification.ts';
 export { idempotencyHeader } from './notifiers/webhook.ts';
 export { isPartlyDelivered } from './partial_delivery.ts';
@@ -71,6 +73,8 @@ export {
   silenceRetentionMs,
   silenceState,
 } from './silence.ts';
+export { additionOf, type TeamConfig } from './teams/team_config.ts';
+export { parseTeamConfig, type TeamFiles } from './teams/validation.ts';
 export { inTimeInterval } from './time_interval.ts';
 export {
   type AlertCounts,
@@ -87,3 +91,4 @@ export {
   silenceView,
   statusView,
 } from './views.ts';
+export { type Addition, withAdditions } from './whole_config.ts';

@@ -8,8 +8,10 @@ import { isCanary } from './canary.ts';
 import type { InhibitRule } from './config.ts';
 import { fingerprint } from './fingerprint.ts';
 import { compileMatchers } from './matchers.ts';
+import { ScopeIndex } from './teams/scope_index.ts';
 
 interface CompiledRule {
+  readonly teamId: string | undefined;
   readonly source: readonly Matcher[];
   readonly target: readonly Matcher[];
   readonly equal: readonly string[];
@@ -29,16 +31,25 @@ export const confinedConsumerPrefix = 'rules of ';
 
 export class Inhibitor {
   readonly #rules: readonly CompiledRule[];
+  readonly #ofTeams = new ScopeIndex<CompiledRule[]>();
   /** The consumers of confined alerts, by fingerprint. */
   readonly #confined = new Map<string, string>();
 
   constructor(rules: readonly InhibitRule[]) {
-    this.#rules = rules.map((rule) => ({
+    const compile = (rule: InhibitRule): CompiledRule => ({
+      teamId: rule.team?.id,
       source: compileMatchers(rule.sourceMatchers),
       target: compileMatchers(rule.targetMatchers),
       equal: rule.equal,
       sources: new Map(),
-    }));
+    });
+    this.#rules = rules.filter(({ team }) => !team).map(compile);
+    for (const [team, own] of Map.groupBy(rules, (rule) => rule.team))
+      if (team !== undefined) this.#ofTeams.add(team.scope, own.map(compile));
+  }
+
+  #rulesFor(labels: Labels): CompiledRule[] {
+    return this.#rules.concat(...this.#ofTeams.find(labels));
   }
 
   /** Adds or updates an alert. */
@@ -47,7 +58,7 @@ export class Inhibitor {
     if (alert.consumer?.startsWith(confinedConsumerPrefix))
       this.#confined.set(alert.fingerprint, alert.consumer);
     else this.#confined.delete(alert.fingerprint);
-    for (const rule of this.#rules) {
+    for (const rule of this.#rulesFor(alert.labels)) {
       if (!matchesAll(rule.source, alert.labels)) continue;
       const key = equalKey(alert.labels, rule.equal);
       const same = rule.sources.get(key) ?? new Map<string, StoredAlert>();
@@ -57,22 +68,22 @@ export class Inhibitor {
 
   forget(alert: StoredAlert): void {
     this.#confined.delete(alert.fingerprint);
-    for (const rule of this.#rules) {
+    for (const rule of this.#rulesFor(alert.labels)) {
       const key = equalKey(alert.labels, rule.equal);
       const same = rule.sources.get(key);
       if (same?.delete(alert.fingerprint) === true && same.size === 0) rule.sources.delete(key);
     }
   }
 
-  /** The fingerprint of an alert that mutes this label set, if any. */
-  inhibitedBy(labels: Labels, nowMs: number): string | undefined {
-    for (const rule of this.#rules) {
-      if (!matchesAll(rule.target, labels)) continue;
+  /** The fingerprint of an alert that mutes this label set, if any. A team's rules apply only on its own routes. */
+  inhibitedBy(labels: Labels, nowMs: number, teamId?: string): string | undefined {
+    for (const rule of this.#rulesFor(labels)) {
+      if ((rule.teamId ?? teamId) !== teamId || !matchesAll(rule.target, labels)) continue;
       const bothSides = matchesAll(rule.source, labels);
       for (const source of rule.sources.get(equalKey(labels, rule.equal))?.values() ?? []) {
         if (isResolved(source, nowMs)) continue;
         if (bothSides && matchesAll(rule.target, source.labels)) continue;
-        const consumer = this.#confined.get(source.fingerprint);
+        const consumer = rule.teamId === undefined ? this.#confined.get(source.fingerprint) : undefined;
         if (consumer !== undefined && consumer !== this.#confined.get(fingerprint(labels))) continue;
         return source.fingerprint;
       }

@@ -55,7 +55,7 @@ export class Muting {
     suppressed: (reason: SuppressionReason, count: number) => void,
   ): StoredAlert[] {
     const uninhibited = alerts.filter(
-      (alert) => this.inhibitor.inhibitedBy(alert.labels, nowMs) === undefined,
+      (alert) => this.inhibitor.inhibitedBy(alert.labels, nowMs, options.team?.id) === undefined,
     );
     if (uninhibited.length < alerts.length) suppressed('inhibition', alerts.length - uninhibited.length);
     if (this.routeMutedBy(options, nowMs).length > 0) {

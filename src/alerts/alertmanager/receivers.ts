@@ -1,10 +1,12 @@
 /** The integrations of a receiver, derived from the notifier registry. */
 import { hash } from 'node:crypto';
+import type { Team } from './config_types.ts';
 import type { CommonConfig, Notifier } from './notifiers/notifier.ts';
 import * as registry from './notifiers/registry.ts';
 
 /** A named receiver: lists of integrations, empty where none is configured. */
 export interface Receiver extends NotifierConfigs {
+  readonly team?: Team;
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
 }

@@ -2,9 +2,12 @@
 import { type Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
 import { isCanary } from './canary.ts';
 import type { Route } from './config.ts';
+import type { Team } from './config_types.ts';
 import { compileMatchers, matchersText } from './matchers.ts';
+import { ScopeIndex } from './teams/scope_index.ts';
 
 export interface RouteOptions {
+  readonly team?: Team | undefined;
   readonly receiver: string;
   readonly groupBy: ReadonlySet<string>;
   readonly groupByAll: boolean;
@@ -35,19 +38,27 @@ export class RouteNode {
   readonly matchers: readonly Matcher[];
   readonly continues: boolean;
   readonly children: readonly RouteNode[];
+  /** The top routes of teams, which are matched apart from the children. */
+  readonly teams: readonly RouteNode[];
+  readonly #isOfObject: boolean;
+  readonly #teamsByScope = new ScopeIndex<RouteNode>();
   /** Matchers along the path: the first half of a group key. Equal siblings share it. */
   readonly key: string;
   /** Unique within the tree. Only routes with the same matchers and receiver are told apart by their order. */
   readonly id: string;
 
   constructor(config: Route, parent?: RouteNode, seen: Map<string, number> = new Map()) {
-    const inherited = parent?.options ?? rootDefaults;
+    const { team } = config;
+    // The file's route labels may use its templates, which teams do not have.
+    const inherited = { ...(parent?.options ?? rootDefaults), ...(team && { team, labels: undefined }) };
+    this.#isOfObject = config.isOfObject === true;
     this.matchers = compileMatchers(config.matchers);
     this.continues = config.continue;
     const own = matchersText(this.matchers);
-    this.key = parent === undefined ? own : `${parent.key}/${own}`;
+    this.key = config.key ?? (parent === undefined ? own : `${parent.key}/${own}`);
     const groupsItself = config.groupBy !== undefined && !config.groupByAll;
     this.options = {
+      ...(inherited.team && { team: inherited.team }),
       receiver: config.receiver === '' ? inherited.receiver : config.receiver,
       groupBy: groupsItself ? new Set(config.groupBy) : inherited.groupBy,
       groupByAll: config.groupByAll || (!groupsItself && inherited.groupByAll),
@@ -66,12 +77,24 @@ export class RouteNode {
     const equalsBefore = seen.get(identity) ?? 0;
     seen.set(identity, equalsBefore + 1);
     this.id = `${identity}${equalsBefore}`;
-    this.children = config.routes.map((child) => new RouteNode(child, this, seen));
+    const node = (child: Route): RouteNode => new RouteNode(child, this, seen);
+    this.teams = config.routes.filter((child) => child.team).map(node);
+    for (const route of this.teams) this.#teamsByScope.add(route.options.team?.scope ?? [], route);
+    this.children = config.routes.filter((child) => !child.team).map(node);
+  }
+
+  match(labels: Labels): RouteNode[] {
+    if (isCanary(labels) || !matchesAll(this.matchers, labels)) return [];
+    if (this.teams.length === 0) return this.#matchChildren(labels);
+    const ofTeams = this.#teamsByScope.find(labels).flatMap((route) => route.match(labels));
+    const others = ofTeams.some(({ options }) => options.team?.isExclusive)
+      ? this.children.flatMap((child) => (child.#isOfObject ? child.match(labels) : []))
+      : this.#matchChildren(labels);
+    return [...ofTeams, ...others];
   }
 
   /** Depth first, the first matching child wins unless it continues; the node itself when no child matches. */
-  match(labels: Labels): RouteNode[] {
-    if (isCanary(labels) || !matchesAll(this.matchers, labels)) return [];
+  #matchChildren(labels: Labels): RouteNode[] {
     const found: RouteNode[] = [];
     for (const child of this.children) {
       const matched = child.match(labels);

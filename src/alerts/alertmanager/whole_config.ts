@@ -19,3 +19,23 @@ export interface AlertmanagerConfig {
   /** `time_intervals` and the older `mute_time_intervals` together; names are unique. */
   readonly timeIntervals: readonly NamedTimeInterval[];
 }
+
+/** What an AlertmanagerConfig object or a team adds to the file. Its names have a prefix of their own. */
+export interface Addition extends Pick<AlertmanagerConfig, 'receivers' | 'inhibitRules' | 'timeIntervals'> {
+  readonly routes: readonly Route[];
+}
+
+/** The added routes come first, so that a route of the file that does not continue cannot hide an alert from them. */
+export function withAdditions<Config extends AlertmanagerConfig>(
+  file: Config,
+  added: readonly Addition[],
+): Config {
+  if (added.length === 0) return file;
+  return {
+    ...file,
+    route: { ...file.route, routes: [...added, file.route].flatMap(({ routes }) => routes) },
+    receivers: [file, ...added].flatMap(({ receivers }) => receivers),
+    inhibitRules: [file, ...added].flatMap(({ inhibitRules }) => inhibitRules),
+    timeIntervals: [file, ...added].flatMap(({ timeIntervals }) => timeIntervals),
+  };
+}

@@ -6,6 +6,7 @@ import { Labels, parseDuration } from '../../lib/model/index.ts';
 import { diskFiles } from '../../node/index.ts';
 import { type Cli, type CliOutput, usageExitCode } from '../command.ts';
 import { basePortDefault } from '../options.ts';
+import { registerTeamCommands } from './team_config.ts';
 
 type Pairs = Readonly<Record<string, string>>;
 
@@ -27,9 +28,9 @@ const defaultAnnotations = {
 };
 
 export function register(program: Command, cli: Cli): void {
-  program
-    .command('alertmanager')
-    .description('Tools for the built-in Alertmanager')
+  const parent = program.command('alertmanager').description('Tools for the built-in Alertmanager');
+  registerTeamCommands(parent, cli);
+  parent
     .command('test-receiver')
     .description("Send a test notification and print each service's response; exits with 1 if one fails")
     .argument('<name>', 'name of the receiver')

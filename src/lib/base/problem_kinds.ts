@@ -349,6 +349,10 @@ export const problemKinds = {
     title: 'Nobody is notified',
     remedy: 'Give every node the same --alertmanager.config.file.',
   },
+  team_routing: {
+    title: "Team's routing needs attention",
+    remedy: 'Restore what is missing, or run "torchring alertmanager delete --team ID".',
+  },
   notifications_failing: {
     title: 'Notifications failing',
     remedy: 'Check the receiver and its credentials; "torchring alertmanager test-receiver" tries it.',

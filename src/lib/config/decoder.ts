@@ -144,6 +144,29 @@ export function decodeYamlDocuments<T>(text: string, decoder: Decoder<T>, option
   );
 }
 
+/** Decodes parsed JSON, which is far cheaper than parsing YAML. Problems have fields, but no lines. */
+export function decodeValue<T>(value: unknown, decoder: Decoder<T>, options: DecodeOptions): Decoded<T> {
+  return decodeTree({ root: nodeOf(value), problems: [], nodes: 0 }, decoder, options, decoder.zero);
+}
+
+function nodeOf(value: unknown): YamlNode {
+  if (Array.isArray(value)) return { kind: 'list', line: 1, column: 1, items: value.map(nodeOf) };
+  if (typeof value !== 'object' || value === null)
+    return {
+      kind: 'scalar',
+      line: 1,
+      column: 1,
+      text: String(value),
+      plain: typeof value !== 'string',
+      tag: '',
+    };
+  const entries = Object.entries(value).map(([key, item]) => ({
+    key: nodeOf(key) as ScalarNode,
+    value: nodeOf(item),
+  }));
+  return { kind: 'map', line: 1, column: 1, entries };
+}
+
 function decodeTree<T>(
   tree: YamlTree,
   decoder: Decoder<T>,

@@ -5,6 +5,7 @@ export {
   type Decoded,
   type DecodeOptions,
   type Decoder,
+  decodeValue,
   decodeYaml,
   decodeYamlDocuments,
   type Scope,

@@ -1,8 +1,9 @@
 /** Opens sockets to servers: TCP, then a proxy's tunnel if there is one, then TLS. */
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
-import { connect, isIP, type Socket } from 'node:net';
+import { connect, isIP, Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import type { AllowedHosts } from './allowed_hosts.ts';
 import { createLookup } from './lookup.ts';
 import { statusText } from './status.ts';
 import { type TlsOptions, withGoDefaults } from './tls.ts';
@@ -20,15 +21,20 @@ const tcpOptions = {
   autoSelectFamilyAttemptTimeout: 2_000,
 };
 
-export const connectTcp = (host: string, port: number): Socket => connect({ ...tcpOptions, host, port });
+/** The socket fails if `allowed` lacks the host. */
+export function connectTcp(host: string, port: number, allowed?: AllowedHosts): Socket {
+  const refusal = allowed?.refusalOf(host, port);
+  if (refusal !== undefined) return new Socket().destroy(new Error(refusal));
+  return connect({ ...tcpOptions, lookup: allowed?.filter(lookup, port) ?? lookup, host, port });
+}
 
 export interface ProxyServer {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
 }
 
-const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
-const portOf = (url: URL): number => Number(url.port || (defaultPorts[url.protocol] ?? socksPort));
+export const hostOf = (url: URL): string => url.hostname.replace(/^\[|\]$/g, '');
+export const portOf = (url: URL): number => Number(url.port || (defaultPorts[url.protocol] ?? socksPort));
 const isSocks = (proxy: ProxyServer): boolean => proxy.url.protocol.startsWith('socks');
 
 /** Plain HTTP is sent to an HTTP proxy with the whole URL, as Go does and PushProx needs. All else is tunnelled. */
@@ -49,11 +55,16 @@ export class Dialer {
   }
 
   /** `signal` applies only until the socket is ready. */
-  async dial(url: URL, proxy: ProxyServer | undefined, signal: AbortSignal): Promise<Socket> {
+  async dial(
+    url: URL,
+    proxy: ProxyServer | undefined,
+    signal: AbortSignal,
+    allowed?: AllowedHosts,
+  ): Promise<Socket> {
     const first = proxy?.url ?? url;
     const tcp = this.#socketPath
       ? connect({ path: this.#socketPath })
-      : connectTcp(hostOf(first), portOf(first));
+      : connectTcp(hostOf(first), portOf(first), allowed);
     const close = (): void => void tcp.destroy();
     tcp.on('error', close);
     signal.addEventListener('abort', close);

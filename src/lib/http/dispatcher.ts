@@ -6,6 +6,7 @@ import type { Socket } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import { systemClock } from '../base/index.ts';
 import type { ProxyConfig, TlsConfig } from '../config/index.ts';
+import type { AllowedHosts } from './allowed_hosts.ts';
 import { Dialer, isForwarded, type ProxyServer } from './dialer.ts';
 import { type Connection, type ExchangeOptions, type Reply, RetryableError } from './exchange.ts';
 import { Http1Connection } from './http1.ts';
@@ -25,6 +26,8 @@ export interface Connections {
    * tell a slow server from a route that has begun to drop packets.
    */
   readonly verifyAfterMs?: number;
+  /** Applies to every connection, and so to redirects too. */
+  readonly allowedHosts?: AllowedHosts | undefined;
 }
 
 /** The parts of an HTTP section that are about connections. */
@@ -173,7 +176,7 @@ export class HttpConnections {
     signal.addEventListener('abort', abort);
     this.#dials.add(dial);
     try {
-      return await this.#dialer.dial(url, proxy, dial.signal);
+      return await this.#dialer.dial(url, proxy, dial.signal, this.#limits.allowedHosts);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', abort);

@@ -1,3 +1,4 @@
+export { AllowedHosts } from './allowed_hosts.ts';
 export { AwsCredentialsError } from './aws_credentials.ts';
 export type { AwsSigner } from './aws_sdk.ts';
 export type { AzureIdentity } from './azure_sdk.ts';
@@ -9,7 +10,7 @@ export {
   openCloudClient,
   TransportError,
 } from './cloud_client.ts';
-export { connectTcp, Dialer, isForwarded } from './dialer.ts';
+export { connectTcp, Dialer, hostOf, isForwarded, portOf } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
 export { googleTokens } from './google_tokens.ts';

@@ -4,7 +4,7 @@
  */
 import { basename } from 'node:path';
 import { builtinFunctions } from './builtins.ts';
-import { defaultTemplateLimits, Evaluator, type TemplateLimits } from './evaluate.ts';
+import { defaultTemplateLimits, Evaluator, type TemplateLimits, type TemplateTimer } from './evaluate.ts';
 import { HtmlContext } from './html_context.ts';
 import { htmlFunctions } from './html_escape.ts';
 import type { Block } from './nodes.ts';
@@ -25,6 +25,7 @@ export interface CompileOptions {
 export interface ExecuteOptions {
   readonly variables?: Readonly<Record<string, TemplateValue>>;
   readonly limits?: TemplateLimits;
+  readonly timer?: TemplateTimer;
   readonly signal?: AbortSignal;
   /** Escapes values for their position in an HTML document. */
   readonly html?: boolean;
@@ -81,6 +82,7 @@ export class CompiledTemplate {
       definitions: this.#definitions,
       limits: options.limits ?? defaultTemplateLimits,
       signal: options.signal,
+      timer: options.timer,
       html: options.html ? new HtmlContext() : undefined,
     });
     return evaluator.run(this.#root, data, options.variables ?? {});

@@ -27,6 +27,15 @@ export interface TemplateLimits {
   readonly workMax: number;
   /** `{{template}}` inside `{{template}}`. */
   readonly depthMax: number;
+  /** The size of a regular expression times the length of its text. A match cannot be interrupted. */
+  readonly regexStepsMax?: number;
+}
+
+/** Limits the running time of an expansion. */
+export interface TemplateTimer {
+  /** Throws when the time is used up. */
+  check(): void;
+  pauseIfDue(): Promise<void> | undefined;
 }
 
 export const defaultTemplateLimits: TemplateLimits = {
@@ -35,7 +44,7 @@ export const defaultTemplateLimits: TemplateLimits = {
   depthMax: 100,
 };
 
-/** Long loops yield to the event loop, which also serves Raft and gossip. */
+/** Long expansions yield to the event loop, which also serves Raft and gossip. */
 const workPerTurn = 20_000;
 
 export interface Environment {
@@ -46,6 +55,7 @@ export interface Environment {
   /** Set when the output is HTML. */
   readonly html: HtmlContext | undefined;
   readonly signal: AbortSignal | undefined;
+  readonly timer: TemplateTimer | undefined;
 }
 
 interface Scope {
@@ -78,7 +88,12 @@ export class Evaluator implements CallContext {
     this.signal = env.signal;
   }
 
+  get regexStepsMax(): number | undefined {
+    return this.#env.limits.regexStepsMax;
+  }
+
   charge(units: number): void {
+    this.#env.timer?.check();
     this.#work += units;
     if (this.#work > this.#env.limits.workMax) throw new TemplateValueError('template takes too many steps');
   }
@@ -99,11 +114,20 @@ export class Evaluator implements CallContext {
     return this.#out.toString();
   }
 
+  #pauseIfDue(): Promise<void> | undefined {
+    if (this.#env.timer !== undefined) return this.#env.timer.pauseIfDue();
+    if (this.#work < this.#yieldAtWork) return undefined;
+    this.#yieldAtWork = this.#work + workPerTurn;
+    return setImmediate();
+  }
+
   async #block(nodes: Block, dot: TemplateValue, frame: ExecutionFrame): Promise<Flow> {
     const mark = frame.scopes.length;
     let flow: Flow = 'next';
     for (const node of nodes) {
       this.charge(1);
+      const pause = this.#pauseIfDue();
+      if (pause) await pause;
       flow = await this.#node(node, dot, frame);
       if (flow !== 'next') break;
     }
@@ -174,10 +198,8 @@ export class Evaluator implements CallContext {
     for (const [key, item] of rangeOver(value)) {
       any = true;
       this.charge(1);
-      if (this.#work >= this.#yieldAtWork) {
-        this.#yieldAtWork = this.#work + workPerTurn;
-        await setImmediate();
-      }
+      const pause = this.#pauseIfDue();
+      if (pause) await pause;
       const bound = variables.length > 1 ? [key, item] : [item];
       for (const [i, name] of variables.entries()) this.#bind(name, bound[i] ?? null, assign, frame);
       const flow = await this.#block(node.body, item, frame);
@@ -284,6 +306,8 @@ export class Evaluator implements CallContext {
       throw wrongCount(name, argsMin === argsMax ? String(argsMin) : `at least ${argsMin}`, args.length);
     }
     this.charge(1);
+    const pause = this.#pauseIfDue();
+    if (pause) await pause;
     this.signal?.throwIfAborted();
     let value: TemplateValue;
     try {

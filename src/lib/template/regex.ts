@@ -4,7 +4,7 @@
  */
 import type { RE2JS } from 're2js';
 import { errorText } from '../base/index.ts';
-import { re2 } from '../model/index.ts';
+import { expandedSize, re2 } from '../model/index.ts';
 import { TemplateValueError } from './errors.ts';
 import { BoundedText } from './format.ts';
 import type { CallContext } from './value.ts';
@@ -14,11 +14,16 @@ const patternLengthMax = 4096;
 /** Characters of text, and of pattern, that cost one step. */
 const textPerStep = 32;
 const patternPerStep = 4;
+/** Compiling costs as much as matching this many characters. */
+const compileSteps = 200;
 
-function compile(pattern: string, context: CallContext): RE2JS {
+function compile(pattern: string, text: string, context: CallContext): RE2JS {
   if (pattern.length > patternLengthMax) {
     throw new TemplateValueError(`regular expression is longer than ${patternLengthMax} characters`);
   }
+  const { regexStepsMax } = context;
+  if (regexStepsMax !== undefined && expandedSize(pattern) * (text.length + compileSteps) > regexStepsMax)
+    throw new TemplateValueError(`regular expression is too large for a text of ${text.length} characters`);
   context.charge(5 + pattern.length / patternPerStep);
   try {
     return re2().compile(pattern);
@@ -33,7 +38,7 @@ function chargeScan(pattern: string, text: string, context: CallContext): void {
 }
 
 export function regexMatch(pattern: string, text: string, context: CallContext): boolean {
-  const compiled = compile(pattern, context);
+  const compiled = compile(pattern, text, context);
   chargeScan(pattern, text, context);
   return compiled.matcher(text).find();
 }
@@ -48,7 +53,7 @@ export function regexReplaceAll(
   text: string,
   context: CallContext,
 ): string {
-  const compiled = compile(pattern, context);
+  const compiled = compile(pattern, text, context);
   chargeScan(pattern, text, context);
   const names = compiled.namedGroups();
   const out = new BoundedText(context.textLengthMax);

@@ -21,6 +21,7 @@ export type TemplateValue =
 
 /** Work accounting and surroundings handed to every function. */
 export interface CallContext {
+  readonly regexStepsMax?: number | undefined;
   /** Counts work; throws TemplateValueError when the template's budget is spent. */
   charge(units: number): void;
   /** A bound for texts made by functions, in UTF-16 units. */

@@ -19,7 +19,7 @@ import {
 import type { AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
-import { Labels } from '../../lib/model/index.ts';
+import { isSubscope, Labels, type SeriesScope } from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
 import { started } from '../routes/node_api.ts';
 import { alertmanagerVersion, version } from '../version.ts';
@@ -78,6 +78,11 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   async receivers(matchers: readonly string[]): Promise<unknown> {
     if (matchers.length > 0) throw new CodedError('not_supported', 'receiver_matchers is not supported');
     return receiversView(this.#config);
+  }
+
+  receiversWithin(scope: SeriesScope): ReadonlySet<string> {
+    const own = this.#deps.config()?.receivers.filter(({ team }) => team && isSubscope(team.scope, scope));
+    return new Set(own?.map(({ name }) => name));
   }
 
   async alerts(query: AlertsQuery): Promise<unknown> {

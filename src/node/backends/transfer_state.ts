@@ -1,5 +1,5 @@
 /** Reads silences, pushed groups and documents for a backup, and restores them. */
-import type { RuleEditor } from '../../actors/index.ts';
+import type { RuleEditor, TeamEditor } from '../../actors/index.ts';
 import type { SilenceStore } from '../../alerts/state/index.ts';
 import { type ClusterParts, ProposalError } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
@@ -14,6 +14,7 @@ import {
 export interface StateServices {
   readonly cluster: ClusterParts<'raft'>;
   readonly silences: SilenceStore;
+  readonly teamEditor: TeamEditor;
   readonly ruleEditor: RuleEditor;
   readonly storedDashboards: DocumentKeeper;
   readonly pushgateway: () => Promise<Gateway>;
@@ -30,6 +31,7 @@ const catchUpDeadlineMs = 10_000;
 export function stateKeeper(services: StateServices, clock: Clock): StateKeeper {
   const { cluster, silences, pushgateway } = services;
   const keepers: Record<DocumentField, DocumentKeeper> = {
+    alertmanagerConfig: services.teamEditor,
     ruleGroup: services.ruleEditor,
     dashboard: services.storedDashboards,
   };

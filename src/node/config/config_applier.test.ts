@@ -74,7 +74,7 @@ class World {
         setTable: () => this.applied.push('table'),
         tellWorkers: async () => undefined,
       },
-      alerts: { configure: () => this.applied.push('alerts') },
+      teamRouting: { configure: () => this.applied.push('alerts') },
       endpoints: { configure: () => undefined },
       discovery: { configure: () => this.applied.push('discovery') },
       targets: {

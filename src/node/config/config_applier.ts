@@ -4,7 +4,6 @@
  */
 
 import {
-  type AlertService,
   configureCall,
   type DiscoveryManager,
   type LocalWorkers,
@@ -12,6 +11,7 @@ import {
   type RuleManager,
   type RuleOptions,
   type TargetAssigner,
+  type TeamRouting,
   type WorkerMessage,
 } from '../../actors/index.ts';
 import { type ClusterParts, emptyTable } from '../../cluster/index.ts';
@@ -55,7 +55,7 @@ interface Parts {
   readonly owners: Pick<Owners, 'configure'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
   readonly rules: Pick<RuleManager, 'setTable' | 'tellWorkers'>;
-  readonly alerts: Pick<AlertService, 'configure'>;
+  readonly teamRouting: Pick<TeamRouting, 'configure'>;
   readonly discovery: Pick<DiscoveryManager, 'configure'>;
   readonly targets: Pick<TargetAssigner, 'configure' | 'setTable' | 'replayTo'>;
   readonly endpoints: Pick<AlertmanagerEndpoints, 'configure'>;
@@ -118,7 +118,7 @@ export class ConfigApplier {
   }
 
   async #apply(config: LoadedConfig): Promise<void> {
-    const { workers, discovery, ruleCatalog, alerts, queryLog } = this.#parts;
+    const { workers, discovery, ruleCatalog, teamRouting, queryLog } = this.#parts;
     const opened = await queryLog.open(config.prometheus.global.queryLogFile);
     const outcomes = await Promise.allSettled(
       workers.running.map((worker) => this.#configure(worker, config)),
@@ -145,7 +145,7 @@ export class ConfigApplier {
       options: this.#ruleOptions(config.prometheus),
       readableBy: readRights(config.access),
     });
-    alerts.configure(config.alertmanager);
+    teamRouting.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config);
     this.#parts.policy.configure(config.policy);

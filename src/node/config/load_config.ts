@@ -1,6 +1,6 @@
 /** Loads all configuration files at a start or reload. All are read before any is applied. */
 
-import { type AlertmanagerConfig, loadAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
+import { type LoadedAlertmanagerConfig, loadAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import { secretReferenceWarnings } from '../../lib/http/index.ts';
@@ -34,7 +34,7 @@ export interface ConfigPaths {
 export interface LoadedConfig {
   readonly prometheus: PrometheusConfig;
   readonly ruleGroups: readonly RuleGroupConfig[];
-  readonly alertmanager: (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
+  readonly alertmanager: LoadedAlertmanagerConfig | undefined;
   /** As in this node's file; see `policyInForce` for the cluster's. */
   readonly policy: Policy;
   /** Jobs and rules may be missing, because the Prometheus Operator objects have not been read yet. */

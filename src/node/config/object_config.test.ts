@@ -15,13 +15,14 @@ import { decodeObject, rejectionReason } from './object_config.ts';
 const files = parsePrometheusConfig('', { file: 'prometheus.yml' });
 const secret = { name: 'auth', key: 'token' };
 
-async function load(kind: OperatorKind, spec: unknown) {
+async function load(kind: OperatorKind, spec: unknown, matchesAllAlerts = false) {
   const read = async () => new Map([['token', 'hunter2']]);
   const translation = await translate(kind, spec, {
     namespace: 'shop',
     name: 'web',
     kubeconfigFile: '',
     read,
+    matchesAllAlerts,
   });
   return {
     ...translation,
@@ -255,6 +256,14 @@ test('an AlertmanagerConfig is confined to its namespace and names no file', asy
     const receivers = [{ name: 'r', webhookConfigs: [settings] }];
     await assert.rejects(load('AlertmanagerConfig', { receivers }), /cannot read|unknown field/);
   }
+});
+
+test('with the matcher strategy None, an AlertmanagerConfig has only its own matchers', async () => {
+  const matchers = [{ name: 'namespace', value: 'bank' }];
+  const spec = { route: { receiver: 'r', matchers }, receivers: [{ name: 'r' }], inhibitRules: [{}] };
+  const { alertmanager } = await load('AlertmanagerConfig', spec, true);
+  assert.deepEqual(alertmanager?.route.routes[0]?.matchers, [{ ...matchers[0], type: '=' }]);
+  assert.deepEqual(alertmanager?.inhibitRules[0]?.sourceMatchers, []);
 });
 
 test('the enforced label reaches every selector, the results of rules, and scraped series', () => {

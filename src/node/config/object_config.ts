@@ -1,6 +1,11 @@
 /** Validates one translated object like a configuration file, and adds valid ones to the node's configuration. */
 import { createSecureContext } from 'node:tls';
-import { type AlertmanagerConfig, parseAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
+import {
+  type Addition,
+  type AlertmanagerConfig,
+  parseAlertmanagerConfig,
+  withAdditions,
+} from '../../alerts/alertmanager/index.ts';
 import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../alerts/rules/index.ts';
 import { Relabeler } from '../../collect/scrape/settings.ts';
 import { errorText } from '../../lib/base/index.ts';
@@ -76,20 +81,10 @@ export function rejectionReason(error: unknown): string {
   return `${error.field}: ${error.problems[0]?.message}${more}`;
 }
 
-/** The objects' routes come first, so that a route of the file that does not continue cannot hide an alert from them. */
-function withRouting(
-  file: LoadedConfig['alertmanager'],
-  objects: readonly ObjectConfig[],
-): LoadedConfig['alertmanager'] {
-  const added = objects.flatMap(({ alertmanager }) => alertmanager ?? []);
-  if (file === undefined || added.length === 0) return file;
-  return {
-    ...file,
-    route: { ...file.route, routes: [...added, file].flatMap(({ route }) => route.routes) },
-    receivers: [...file.receivers, ...added.flatMap(({ receivers }) => receivers.slice(1))],
-    inhibitRules: [file, ...added].flatMap(({ inhibitRules }) => inhibitRules),
-    timeIntervals: [file, ...added].flatMap(({ timeIntervals }) => timeIntervals),
-  };
+function additionsOf({ alertmanager }: ObjectConfig): Addition[] {
+  if (alertmanager === undefined) return [];
+  const routes = alertmanager.route.routes.map((route) => ({ ...route, isOfObject: true as const }));
+  return [{ ...alertmanager, routes, receivers: alertmanager.receivers.slice(1) }];
 }
 
 /**
@@ -100,7 +95,7 @@ export function withObjects(files: LoadedConfig, objects: readonly ObjectConfig[
   const sources = [files.prometheus, ...objects];
   return {
     ...files,
-    alertmanager: withRouting(files.alertmanager, objects),
+    alertmanager: files.alertmanager && withAdditions(files.alertmanager, objects.flatMap(additionsOf)),
     prometheus: {
       ...files.prometheus,
       scrapeConfigs: sources.flatMap(({ scrapeConfigs }) => scrapeConfigs),

@@ -198,6 +198,7 @@ export class OperatorResources {
       const translation = await translate(object.kind, object.spec, {
         ...object,
         kubeconfigFile: flags.kubernetesKubeconfig,
+        matchesAllAlerts: flags.operatorMatcherStrategy === 'None',
         serviceAccountDirectory: flags.operatorServiceAccountNamespaces.includes(namespace)
           ? serviceAccountDirectory()
           : undefined,

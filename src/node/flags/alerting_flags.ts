@@ -1,3 +1,4 @@
+import { teamHosts } from '../../alerts/alertmanager/index.ts';
 import { parseGoDuration } from '../../lib/config/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
 import { parseSwitch, wholeNumber } from './flag_parsers.ts';
@@ -7,6 +8,9 @@ const minuteMs = 60_000;
 
 export interface AlertingFlags {
   readonly isShadow: boolean;
+  readonly teamsEnable: boolean;
+  readonly teamsAllowedHosts: readonly string[];
+  readonly teamsContinue: boolean;
   readonly rulesForOutageToleranceMs: number;
   readonly rulesForGracePeriodMs: number;
   readonly rulesResendDelayMs: number;
@@ -24,12 +28,41 @@ function parseRetention(text: string): number {
   return Math.ceil(retentionMs);
 }
 
+function parseHosts(text: string): string[] {
+  const entries = text.split(',');
+  teamHosts(entries);
+  return entries;
+}
+
 export const alertingFlags: FlagsOf<AlertingFlags> = {
   isShadow: {
     name: 'shadow',
     group: 'Rules and alerting',
     help: 'Scrape, store and evaluate, but send no notifications, alerts, remote write or traces.',
     initial: false,
+    parse: parseSwitch,
+  },
+  teamsEnable: {
+    name: 'alertmanager.teams.enable',
+    group: 'Rules and alerting',
+    help: 'Let tenants and editors with selectors store their own receivers and routes.',
+    initial: false,
+    parse: parseSwitch,
+  },
+  teamsAllowedHosts: {
+    name: 'alertmanager.teams.allowed-host',
+    group: 'Rules and alerting',
+    help: "A host, *.DOMAIN, IP address or CIDR range that teams' receivers may connect to. Repeatable.",
+    value: 'host[:port]',
+    initial: [],
+    parse: parseHosts,
+    repeatable: true,
+  },
+  teamsContinue: {
+    name: 'alertmanager.teams.continue',
+    group: 'Rules and alerting',
+    help: "The file's routes also get the alerts of teams that have their own.",
+    initial: true,
     parse: parseSwitch,
   },
   rulesForOutageToleranceMs: {

@@ -38,6 +38,7 @@ export function featureList(flags: NodeFlags): FeatureList {
       admin: flags.webEnableAdminApi,
       dashboards_api: flags.webEnableDashboardsApi,
       lifecycle: flags.webEnableLifecycle,
+      team_routing: flags.teamsEnable,
       rules_api: flags.webEnableRulesApi,
       remote_write_receiver: flags.webEnableRemoteWriteReceiver,
       ...all(['exclude_alerts', 'label_values_match', 'query_warnings']),

@@ -4,7 +4,7 @@ import {
   type KubernetesFlags,
   parseLimit,
 } from '../../services/kubernetes/index.ts';
-import { identity, parseSwitch } from './flag_parsers.ts';
+import { identity, oneOf, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
 function namespaces(text: string): string[] {
@@ -103,6 +103,14 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
     initial: [],
     parse: namespaces,
     repeatable: true,
+  },
+  operatorMatcherStrategy: {
+    name: 'operator.alertmanager-matcher-strategy',
+    group: 'Kubernetes',
+    help: 'OnNamespace confines an AlertmanagerConfig to the alerts of its namespace; None does not.',
+    value: 'type',
+    initial: 'OnNamespace',
+    parse: oneOf(['OnNamespace', 'None']),
   },
   operatorEnforcedNamespaceLabel: {
     name: 'operator.enforced-namespace-label',

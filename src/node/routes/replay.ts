@@ -29,16 +29,16 @@ function replayRequest(request: FastifyRequest, clock: Clock) {
 export function replayRoutes(app: FastifyInstance, node: NodeApi): void {
   const replay = (task: ReplaySpec['task'], request: FastifyRequest, reply: FastifyReply) => {
     const params = replayRequest(request, node.clock);
-    const { queries, owners, cluster } = withRules(node);
+    const { queries, owners, cluster, teamRouting } = withRules(node);
     const { author = {}, ...caller } = permitOf(request);
-    const [{ tenantLabel }, { alertmanager, prometheus }] = [owners, node.config()];
+    const [{ tenantLabel }, { prometheus }] = [owners, node.config()];
     const retention = retentionInForce(prometheus.storage, node.flags, cluster.raft);
     const spec = {
       ...params,
       task,
       author,
       tenantLabel,
-      alertmanager,
+      alertmanager: teamRouting.config,
       retention,
       limits: node.settings.limits,
     };

@@ -13,6 +13,7 @@ import {
   confinedConsumerPrefix,
   createAlertmanagerMetrics,
   registerStateMetrics,
+  teamHosts,
 } from '../../alerts/alertmanager/index.ts';
 import type { PostedAlert } from '../../alerts/rules/index.ts';
 import { capacityProblems, QuorumWatch, ruleGroupKind, SilenceStore } from '../../alerts/state/index.ts';
@@ -29,11 +30,12 @@ import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 import type { ClusterContext } from './context.ts';
+import { type TeamServices, wireTeams } from './teams.ts';
 
 /** Sends alerts to the built-in Alertmanager and the external ones. */
 type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?: string) => Promise<void>;
 
-export interface AlertingServices {
+export interface AlertingServices extends TeamServices {
   readonly sendAlerts: SendAlerts;
   readonly rules: RuleManager;
   readonly owners: Owners;
@@ -73,6 +75,8 @@ export function wireAlerting(
   const unsent = flags.isShadow ? new UnsentAlerts(clock) : undefined;
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   context.onStop(() => sender.stop());
+  const owners = new Owners(() => policyInForce(cluster.raft)?.policy.tenants?.label);
+  const teams = wireTeams(context, owners, (config) => alerts.configure(config));
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
   const sendAlerts: SendAlerts = (posted, fence, consumer) => {
     // Rule evaluation does not wait for external Alertmanagers.
@@ -87,6 +91,7 @@ export function wireAlerting(
     quorum,
     notify: context.notify,
     peers: new PeerAttempts(context),
+    teamHosts: teamHosts(flags.teamsAllowedHosts),
     isShadow: flags.isShadow,
     onRefusal,
     perAlertnameLimit: () => alertsPerName,
@@ -110,8 +115,16 @@ export function wireAlerting(
   ]);
   context.onStop(() => quorum.stop());
   context.onStop(() => alerts.stop());
-  const owners = new Owners(() => policyInForce(cluster.raft)?.policy.tenants?.label);
-  return { rules, alerts, sendAlerts, silences, unsent, owners, ...wireCatalog(context, rules, owners) };
+  return {
+    rules,
+    alerts,
+    sendAlerts,
+    silences,
+    unsent,
+    owners,
+    ...teams,
+    ...wireCatalog(context, rules, owners),
+  };
 }
 
 /** Every node runs the stored groups, whether or not it serves the rules API. */

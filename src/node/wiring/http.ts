@@ -1,7 +1,8 @@
 /** The node's HTTP listeners and the routes mounted on them. */
 import type { FastifyInstance } from 'fastify';
+import type { LoadedAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { pause, refusalReporter } from '../../lib/base/index.ts';
-import { AnchoredRegex, type Labels } from '../../lib/model/index.ts';
+import { AnchoredRegex, type Labels, type SeriesScope } from '../../lib/model/index.ts';
 import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
 import {
   alertmanagerApi,
@@ -65,10 +66,14 @@ export class HttpServer {
     this.#pushgateway = pushgatewayBackend(node);
     this.#alertmanager = new NodeAlertmanagerBackend({
       ...node,
-      config: () => node.config().alertmanager,
+      config: () => this.#routing,
       clusterName: node.flags.clusterName,
       startedAtMs: node.clock.nowMs(),
     });
+  }
+
+  get #routing(): LoadedAlertmanagerConfig | undefined {
+    return this.#node.services()?.teamRouting.config ?? this.#node.config().alertmanager;
   }
 
   /** The address of the first listener. */
@@ -138,6 +143,12 @@ export class HttpServer {
       backend: this.#prometheus,
       rules: () => withRules(node).ruleEditor,
       isRulesApiEnabled: flags.webEnableRulesApi,
+      teams: {
+        backend: () => withRules(node).teamEditor,
+        isEnabled: flags.teamsEnable,
+        allowedHosts: flags.teamsAllowedHosts,
+        continues: flags.teamsContinue,
+      },
       registerRoutes(api) {
         for (const register of routes) register(api, node);
       },
@@ -178,7 +189,9 @@ export class HttpServer {
     const options = {
       backend: this.#alertmanager,
       isReady: () => this.#prometheus.ready(),
-      routing: { routingTree: (labels?: Labels) => routingTree(this.#node.config().alertmanager, labels) },
+      routing: {
+        routingTree: (labels?: Labels, scope?: SeriesScope) => routingTree(this.#routing, labels, scope),
+      },
       registerPages: (scope: FastifyInstance) => registerUi(scope, 'alertmanager'),
       metrics: () => this.#prometheus.metrics(),
     };

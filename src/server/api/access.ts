@@ -9,7 +9,7 @@ export interface RouteAccess {
   readonly role: Role | 'anyone';
   /** The route applies `Permit.scope` and `Permit.tenant`. Any other route is refused to a restricted caller. */
   readonly isScoped: boolean;
-  /** The route acts on the rule groups of one tenant, and gets `Permit.author`. */
+  /** The route acts on the stored documents of one tenant, and gets `Permit.author`. */
   readonly isForRules?: boolean;
   /** The name of the change in the audit log. */
   readonly action?: string;
@@ -35,7 +35,7 @@ export const needs: {
   readonly writer: RouteOptions;
   readonly responder: (action: string) => RouteOptions;
   readonly ruleViewer: RouteOptions;
-  readonly editor: (action: string) => RouteOptions;
+  readonly editor: (action?: string) => RouteOptions;
   readonly admin: (action?: string) => RouteOptions;
 } = {
   nothing: route({ role: 'anyone', isScoped: false }),
@@ -44,7 +44,7 @@ export const needs: {
   writer: route({ role: 'writer', isScoped: true }),
   responder: (action) => route({ role: 'responder', isScoped: true, action }),
   ruleViewer: route({ role: 'viewer', isScoped: true, isForRules: true }),
-  editor: (action) => route({ role: 'editor', isScoped: true, isForRules: true, action }),
+  editor: (action) => route({ role: 'editor', isScoped: true, isForRules: true, ...(action && { action }) }),
   admin: (action) => route({ role: 'admin', isScoped: false, ...(action === undefined ? {} : { action }) }),
 };
 

@@ -340,6 +340,8 @@ export interface AlertsQuery {
  * with 400, `silence_not_found` with 404, codes that mean "not now" with 503, all others with 500.
  */
 export interface AlertmanagerBackend {
+  /** The receivers of the teams that see no alert outside the scope. */
+  receiversWithin(scope: SeriesScope): ReadonlySet<string>;
   status(): Promise<unknown>;
   receivers(matchers: readonly string[]): Promise<unknown>;
   alerts(query: AlertsQuery): Promise<unknown>;

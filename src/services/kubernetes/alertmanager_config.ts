@@ -1,4 +1,4 @@
-/** Translates an AlertmanagerConfig into an alertmanager.yml that acts only on the alerts of the object's namespace. */
+/** Translates an AlertmanagerConfig into an alertmanager.yml that, by default, acts only on the alerts of the object's namespace. */
 import { httpSettings, proxySettings, type ReadReference, tlsSettings, token } from './http_settings.ts';
 import type { ObjectContext } from './job_settings.ts';
 import { isObject, type Json, type Spec, snakeCase } from './spec.ts';
@@ -90,13 +90,16 @@ function timeInterval(spec: Spec): Json {
 /** The root route and the first receiver only make the file valid. The object's route is the root's child. */
 export async function alertmanagerConfig(
   spec: Spec,
-  { namespace, name, read }: ObjectContext,
+  { namespace, name, read, matchesAllAlerts }: ObjectContext,
 ): Promise<Json> {
   const qualified = (own: string): string => `${namespace}/${name}/${own}`;
-  const confined = (source: Spec, field: string): string[] => [
-    ...matchers(source, field).filter((matcher) => !/^namespace[=!]/.test(matcher)),
-    `namespace="${namespace}"`,
-  ];
+  const confined = (source: Spec, field: string): string[] =>
+    matchesAllAlerts
+      ? matchers(source, field)
+      : [
+          ...matchers(source, field).filter((matcher) => !/^namespace[=!]/.test(matcher)),
+          `namespace="${namespace}"`,
+        ];
   const top = spec.object('route');
   if (spec.has('route')) top.requiredString('receiver');
   const receivers = spec.objects('receivers').map(async (each) => ({

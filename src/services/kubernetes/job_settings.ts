@@ -9,6 +9,8 @@ export interface ObjectContext {
   /** Empty for in-cluster access. */
   readonly kubeconfigFile: string;
   readonly read: ReadReference;
+  /** An AlertmanagerConfig acts on the alerts of all namespaces. */
+  readonly matchesAllAlerts?: boolean;
   /** Set if the object may use the token and CA of the node's service account. */
   readonly serviceAccountDirectory?: string | undefined;
 }

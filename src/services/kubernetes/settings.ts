@@ -23,6 +23,7 @@ export interface KubernetesFlags {
   /** Empty for all namespaces. */
   readonly operatorNamespaces: readonly string[];
   readonly operatorExtraKinds: readonly ExtraKind[];
+  readonly operatorMatcherStrategy: 'OnNamespace' | 'None';
   readonly operatorServiceAccountNamespaces: readonly string[];
   readonly operatorEnforcedNamespaceLabel: string;
   readonly operatorUnenforcedNamespaces: readonly string[];

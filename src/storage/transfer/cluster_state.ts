@@ -6,7 +6,7 @@ export interface PushedGroup {
   readonly expiresAtMs: number;
 }
 
-export type DocumentField = 'ruleGroup' | 'dashboard';
+export type DocumentField = 'alertmanagerConfig' | 'ruleGroup' | 'dashboard';
 
 interface BackedUpKind {
   /** Its field in a `StateItem`. The manifest has the plural. */
@@ -18,6 +18,11 @@ interface BackedUpKind {
 
 /** In the order of restoring. */
 export const documentKinds: readonly BackedUpKind[] = [
+  {
+    field: 'alertmanagerConfig',
+    noun: 'Alertmanager configuration',
+    nameOf: ({ id }: { id?: string }) => `of ${id}`,
+  },
   {
     field: 'ruleGroup',
     noun: 'rule group',

@@ -113,6 +113,7 @@ test('a team previews and loads a rule file, and an admin backfills and restores
     /^1 .*bad.yml:8: /s,
   );
   await checkCancellation(node);
+  assert.match(await run('shop', 'alertmanager', 'get'), /^1 .*403.*--alertmanager.teams.enable/);
 
   assert.match(await run('shop', 'rules', 'load', file), /^0 Saved group "checkout" in namespace "shop"/);
   await node.waitFor('the group runs', isRunning);

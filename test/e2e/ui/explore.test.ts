@@ -291,7 +291,8 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
     await page.goto(`${url}/alerts`);
     await press('Details');
     await see('Has it paged?');
-    assert.equal(await page.getByText('Show its route').count(), 0);
+    await page.getByRole('link', { name: 'Show its route' }).click();
+    await see(/^Routed to/);
   });
 
   test('an alert on a counter gets its rate, a threshold with a unit and a runbook', async () => {

@@ -183,6 +183,7 @@ export class VirtualNode {
       copies: flags.clusterReplicationFactor,
       zone: flags.nodeZone,
       isDemotionOn: flags.clusterDemotion,
+      ...(flags.clusterHoldVersion && { holdsVersion: true }),
       minInSync: flags.clusterMinInSync,
       ...(this.#config.flags?.['cluster.replace-after'] && { replaceAfterMs: flags.clusterReplaceAfterMs }),
       lostPowerSinceMs: this.disk.lostPowerSinceMs,

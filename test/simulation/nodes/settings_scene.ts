@@ -20,6 +20,7 @@ const otherValues: Record<string, string> = {
   'operator.selector': 'a=b',
   'operator.namespace-selector': 'a=b',
   'operator.dashboard-selector': 'a=b',
+  'operator.alertmanager-matcher-strategy': 'None',
   'operator.extra-kind': 'ScrapeConfig',
   'operator.enforced-limit': 'sampleLimit=1',
   'operator.enforced-namespace-label': 'namespace',

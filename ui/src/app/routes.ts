@@ -100,7 +100,6 @@ const routes: Record<string, PageRoute[]> = {
       title: 'Routing',
       icon: GitFork,
       page: RoutingPage,
-      needs: 'unrestricted',
       alertmanager: true,
     },
     { path: '/rules', title: 'Rules', icon: ListChecks, page: RulesPage },

@@ -120,7 +120,12 @@ export const email: Notifier<EmailConfig> = {
       only: pendingRecipients(notification),
     };
     const { sendMail } = await import('./smtp.ts');
-    const { response, refusals } = await sendMail(config, mail, notification.signal);
+    const { response, refusals } = await sendMail(
+      config,
+      mail,
+      notification.signal,
+      notification.allowedHosts,
+    );
     const lines = (list: typeof refusals): string[] =>
       list.map((each) => `${each.recipient}: ${each.response}`);
     const temporary = refusals.filter(({ isTemporary }) => isTemporary);

@@ -1,11 +1,12 @@
 /** One notification as an integration sees it: its data, and template expansion over that data. */
 import { createHash } from 'node:crypto';
 import type { Clock, Logger } from '../../../lib/base/index.ts';
+import type { AllowedHosts } from '../../../lib/http/index.ts';
 import type { TemplateStruct } from '../../../lib/template/index.ts';
 import { type NotificationPayload, notificationPayload, type PayloadInput } from '../payload.ts';
 import { truncateCharacters } from './encoding.ts';
 import { templateData } from './template_data.ts';
-import type { NotificationTemplates } from './templates.ts';
+import type { TemplateExpander } from './templates.ts';
 
 export interface NotificationInput extends PayloadInput {
   readonly integration: string;
@@ -17,9 +18,11 @@ export interface NotificationContext {
   readonly clock: Clock;
   readonly log: Logger;
   readonly externalUrl: string;
-  readonly templates: NotificationTemplates;
+  readonly templates: TemplateExpander;
   readonly signal: AbortSignal;
   readonly receiverData: Record<string, string>;
+  /** Set for a team's receiver. */
+  readonly allowedHosts?: AllowedHosts | undefined;
   readonly onResponse?: (text: string) => void;
 }
 
@@ -44,6 +47,10 @@ export class Notification {
     this.receiverData = context.receiverData;
     this.#input = input;
     this.#context = context;
+  }
+
+  get allowedHosts(): AllowedHosts | undefined {
+    return this.#context.allowedHosts;
   }
 
   get isFiring(): boolean {

@@ -12,17 +12,25 @@ import {
   pause,
   type Random,
 } from '../../../lib/base/index.ts';
+import type { AllowedHosts } from '../../../lib/http/index.ts';
 import type { AlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { type FailureReason, type NotifyError, toNotifyError } from '../errors.ts';
 import type { AlertmanagerMetrics } from '../metrics.ts';
-import { type ConfiguredNotifier, notifiersByName, notifiersOf, settingsDigest } from '../receivers.ts';
+import {
+  type ConfiguredNotifier,
+  notifiersByName,
+  notifiersOf,
+  type Receiver,
+  settingsDigest,
+} from '../receivers.ts';
 import { Deadline } from './deadline.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
 import { expandRouteLabels } from './route_labels.ts';
 import { here, Senders } from './senders.ts';
 import { ServiceHttp } from './service_http.ts';
+import { TeamGuard } from './team_guard.ts';
 import { NotificationTemplates } from './templates.ts';
 import { Throttle, ThrottledError } from './throttle.ts';
 
@@ -41,6 +49,8 @@ export interface NotifyPeers {
 }
 
 export interface NotifiersDeps {
+  /** Where the receivers of teams may connect. Default: nowhere. */
+  readonly teamHosts?: AllowedHosts | undefined;
   readonly peers?: NotifyPeers | undefined;
   readonly clock: Clock;
   readonly random: Random;
@@ -57,6 +67,7 @@ export interface Retries {
 
 /** Each target has its own connections, so one that hangs delays no other. */
 interface Target extends ConfiguredNotifier {
+  readonly guard: TeamGuard | undefined;
   readonly client: PostClient;
   readonly throttle: Throttle;
   readonly senders: Senders;
@@ -73,19 +84,36 @@ export class Notifiers {
   readonly #closed = new AbortController();
   #activeCount = 0;
 
-  constructor(config: AlertmanagerConfig, deps: NotifiersDeps) {
+  /** Unchanged integrations keep the waits and detours that they have in `replaced`. */
+  constructor(config: AlertmanagerConfig, deps: NotifiersDeps, replaced?: Notifiers) {
     this.#deps = deps;
     this.#templates = new NotificationTemplates(config.templateFiles ?? [], () => deps.clock.nowMs());
-    const target = (each: ConfiguredNotifier): Target => ({
-      ...each,
-      settings: settingsDigest(each.config),
-      client: createPostClient(each.config.httpConfig ?? config.global.httpConfig),
-      throttle: new Throttle(),
-      retryTurn: Promise.resolve(),
-      senders: new Senders(() => deps.peers?.list() ?? [], deps.clock),
-    });
+    const teams = new Set(config.receivers.flatMap(({ team }) => team ?? []));
+    const guards = new Map(
+      Array.from(teams, (team) => [team, new TeamGuard(team, deps.clock, deps.teamHosts)]),
+    );
+    const target = ({ name, team }: Receiver, each: ConfiguredNotifier): Target => {
+      const guard = team && guards.get(team);
+      const settings = settingsDigest(each.config);
+      const before =
+        replaced === undefined
+          ? undefined
+          : replaced.#targets.get(name)?.find((one) => one.settings === settings);
+      return {
+        ...each,
+        settings,
+        guard,
+        client: createPostClient(each.config.httpConfig ?? config.global.httpConfig, guard?.allowedHosts),
+        throttle: before?.throttle ?? new Throttle(),
+        retryTurn: Promise.resolve(),
+        senders: before?.senders ?? new Senders(() => deps.peers?.list() ?? [], deps.clock),
+      };
+    };
     this.#targets = new Map(
-      config.receivers.map((receiver) => [receiver.name, notifiersOf(receiver).map(target)]),
+      config.receivers.map((receiver) => [
+        receiver.name,
+        notifiersOf(receiver).map((each) => target(receiver, each)),
+      ]),
     );
     if (deps.metrics !== undefined) initializeMetrics(deps.metrics);
   }
@@ -239,14 +267,15 @@ export class Notifiers {
 
   /** Returns the function that makes one attempt. */
   async #sender(
-    { notifier, config, client, throttle }: Target,
+    { notifier, config, client, throttle, guard }: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
   ): Promise<() => Promise<void>> {
     const { clock, metrics, log } = this.#deps;
     const { integration, receiver, groupKey, routeLabelTemplates } = intent;
-    const context = { ...this.#deps, templates: this.#templates, signal, receiverData };
+    const templates = guard?.templates() ?? this.#templates;
+    const context = { ...this.#deps, templates, allowedHosts: guard?.allowedHosts, signal, receiverData };
     const group = { ...intent, alerts, omitted };
     const onError = (label: string, err: string): void =>
       log.warn({ receiver, groupKey, label, err }, 'Failed to expand a route label; sending without it');
@@ -262,7 +291,7 @@ export class Notifiers {
       } catch (error) {
         isRequest = !(error instanceof ThrottledError);
         if (isRequest && !cancelled.aborted) metrics?.requestsFailed.inc({ integration });
-        throw error;
+        throw guard?.redacted(error) ?? error;
       } finally {
         if (isRequest) {
           metrics?.requests.inc({ integration });

@@ -2,6 +2,7 @@
 
 import type { HttpClientConfig } from '../../../lib/config/index.ts';
 import {
+  type AllowedHosts,
   BodyBeginning,
   type HttpConnections,
   type OutgoingRequest,
@@ -36,10 +37,10 @@ export interface PostClient {
 }
 
 /** Opened at the first use, so that a missing TLS file fails the notification and not the start. */
-export function createPostClient(config: HttpClientConfig): PostClient {
+export function createPostClient(config: HttpClientConfig, allowedHosts?: AllowedHosts): PostClient {
   let opened: Promise<HttpConnections> | undefined;
   const dispatcher = (): Promise<HttpConnections> => {
-    opened ??= openDispatcher(config, connections).catch((error: unknown) => {
+    opened ??= openDispatcher(config, { ...connections, allowedHosts }).catch((error: unknown) => {
       opened = undefined;
       throw error;
     });

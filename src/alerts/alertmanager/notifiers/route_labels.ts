@@ -2,12 +2,12 @@
 import { errorText } from '../../../lib/base/index.ts';
 import { notificationPayload, type PayloadInput } from '../payload.ts';
 import { templateData } from './template_data.ts';
-import type { NotificationTemplates } from './templates.ts';
+import type { TemplateExpander } from './templates.ts';
 
 type Values = Readonly<Record<string, string>>;
 
 interface Context {
-  readonly templates: NotificationTemplates;
+  readonly templates: TemplateExpander;
   readonly externalUrl: string;
   readonly signal: AbortSignal;
   readonly onError?: (label: string, err: string) => void;

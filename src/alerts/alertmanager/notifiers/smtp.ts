@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import addressparser from 'nodemailer/lib/addressparser';
 import MimeNode from 'nodemailer/lib/mime-node';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
-import { connectTcp, requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
+import { type AllowedHosts, connectTcp, requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
 import { NotifyError } from '../errors.ts';
 import type { EmailConfig } from './email_config.ts';
 import { secretValue } from './notifier.ts';
@@ -114,7 +114,12 @@ async function converse(
 }
 
 /** Invalid addresses and unreadable TLS files are final; network and server errors are retried. */
-export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSignal): Promise<Delivery> {
+export async function sendMail(
+  config: EmailConfig,
+  mail: Mail,
+  signal: AbortSignal,
+  allowed?: AllowedHosts,
+): Promise<Delivery> {
   const [from, ...otherSenders] = parseAddresses('from', mail.from);
   if (otherSenders.length > 0) throw new Error('"from" must be exactly one address');
   const to = parseAddresses('to', mail.to).filter((address) => mail.only?.includes(address) ?? true);
@@ -126,7 +131,7 @@ export async function sendMail(config: EmailConfig, mail: Mail, signal: AbortSig
   const host = config.smarthost.slice(0, colon).replace(/^\[|\]$/g, '') || 'localhost';
   const port = Number(config.smarthost.slice(colon + 1));
   const isLocal = ['localhost', '127.0.0.1', '::1'].includes(host);
-  const socket = connectTcp(host, port);
+  const socket = connectTcp(host, port, allowed);
   const giveUp = (): void => void socket.destroy(new Error('dial tcp: i/o timeout'));
   socket.setTimeout(connectTimeoutMs, giveUp).once('connect', () => socket.setTimeout(0, giveUp));
   const smtp: SMTPConnection = new SMTPConnection({

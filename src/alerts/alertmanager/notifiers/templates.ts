@@ -5,6 +5,7 @@ import {
   type CompiledTemplate,
   compileTemplate,
   defaultTemplateLimits,
+  type ExecuteOptions,
   stringArg,
   type TemplateFunctions,
   TemplateLibrary,
@@ -16,6 +17,8 @@ import { defaultTemplates } from './default_templates.ts';
 
 /** Enough for the default templates over a group of 10,000 alerts. */
 const limits = { ...defaultTemplateLimits, outputLengthMax: 32 << 20, workMax: 10_000_000 };
+
+export type TemplateExpander = Pick<NotificationTemplates, 'expand'>;
 
 export class NotificationTemplates {
   readonly #functions: TemplateFunctions;
@@ -37,9 +40,10 @@ export class NotificationTemplates {
     data: TemplateValue,
     signal: AbortSignal,
     routeLabel: (name: string) => string | Promise<string>,
+    bounds: Pick<ExecuteOptions, 'limits' | 'timer'> = { limits },
   ): Promise<string> {
     const functions = { routeLabels: templateFunction(1, 1, (args) => routeLabel(stringArg(args, 0))) };
-    return this.#compile(template).execute(data, { limits, signal, functions, html: format === 'html' });
+    return this.#compile(template).execute(data, { ...bounds, signal, functions, html: format === 'html' });
   }
 
   /** Finds syntax errors and calls of undefined templates without executing anything. */

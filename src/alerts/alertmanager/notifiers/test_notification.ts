@@ -1,6 +1,7 @@
 /** Sends a test notification through every integration of a receiver, once and without retries. */
 import { randomUUID } from 'node:crypto';
 import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
+import type { AllowedHosts } from '../../../lib/http/index.ts';
 import type { Labels } from '../../../lib/model/index.ts';
 import { fingerprint } from '../fingerprint.ts';
 import { labelSetText } from '../matchers.ts';
@@ -9,11 +10,13 @@ import type { AlertmanagerConfig } from '../whole_config.ts';
 import { Notification, type NotificationInput } from './notification.ts';
 import { createPostClient } from './post_client.ts';
 import { ServiceHttp } from './service_http.ts';
+import { TeamGuard } from './team_guard.ts';
 import { NotificationTemplates } from './templates.ts';
 
 export interface TestNotification {
   readonly labels: Labels;
   readonly annotations: Readonly<Record<string, string>>;
+  readonly teamHosts?: AllowedHosts;
   readonly resolved: boolean;
   readonly externalUrl: string;
   readonly clock: Clock;
@@ -59,18 +62,23 @@ export function sendTestNotification(
   test: TestNotification,
 ): Promise<TestResult>[] {
   const templates = new NotificationTemplates(config.templateFiles ?? [], () => test.clock.nowMs());
+  const guard = receiver.team && new TeamGuard(receiver.team, test.clock, test.teamHosts);
   return notifiersOf(receiver).map(async ({ integration, index, notifier, config: settings }) => {
     const responses: string[] = [];
     const context = {
       ...test,
-      templates,
+      templates: guard?.templates() ?? templates,
+      allowedHosts: guard?.allowedHosts,
       receiverData: {},
       onResponse: (text: string) => responses.push(text),
     };
     const notification = new Notification(testInput(receiver.name, integration, test), 0, context);
-    const client = createPostClient(settings.httpConfig ?? config.global.httpConfig);
+    const client = createPostClient(settings.httpConfig ?? config.global.httpConfig, guard?.allowedHosts);
     const http = new ServiceHttp(client, notification, settings.timeoutMs ?? 0);
-    const error = await notifier.send(settings, notification, http).then(() => undefined, errorText);
+    const error = await notifier.send(settings, notification, http).then(
+      () => undefined,
+      (cause) => errorText(guard?.redacted(cause) ?? cause),
+    );
     await client.close();
     return { name: `${integration}[${index}]`, responses, error };
   });

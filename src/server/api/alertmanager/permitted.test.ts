@@ -13,6 +13,7 @@ const deliveries = [{ state: 'failing', message: `The last attempt failed: ${err
 const backend = {
   alerts: async () => [listed, unlisted, foreign],
   alertGroups: async () => [{ alerts: [listed, foreign], routeLabels: { teams: 'shop bank' } }],
+  receiversWithin: () => new Set(),
   alertDelivery: async () => [listed, foreign].map((one) => ({ ...one, deliveries })),
   notifications: async () => [{ alerts: [listed, foreign], outcome: 'failed', error }],
 } as unknown as AlertmanagerBackend;

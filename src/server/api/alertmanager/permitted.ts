@@ -13,7 +13,10 @@ import type { Permit } from '../access.ts';
 import type { AlertmanagerBackend, AlertsQuery } from '../backend.ts';
 import { ApiError } from '../errors.ts';
 
-export type PermittedAlertmanager = Omit<AlertmanagerBackend, 'receivers' | 'reload' | 'catchUp'>;
+export type PermittedAlertmanager = Omit<
+  AlertmanagerBackend,
+  'receivers' | 'receiversWithin' | 'reload' | 'catchUp'
+>;
 
 interface Alert {
   readonly labels: Readonly<Record<string, string>>;
@@ -22,6 +25,7 @@ interface Alert {
 }
 
 interface Attempt {
+  readonly receiver?: string;
   readonly error?: string;
   readonly message?: string;
 }
@@ -72,7 +76,12 @@ export function withPermit(backend: AlertmanagerBackend, permit: Permit): Permit
   };
   if (scope === undefined) return all;
   const status = async (): Promise<unknown> => withoutSetup((await all.status()) as { cluster: object });
-  return { ...all, status, ...scopedAlerts(all, scope), ...scopedSilences(all, scope, permit.tenantMatcher) };
+  return {
+    ...all,
+    status,
+    ...scopedAlerts(all, scope, backend),
+    ...scopedSilences(all, scope, permit.tenantMatcher),
+  };
 }
 
 /** Keeps every field that the API's schema requires. */
@@ -110,7 +119,17 @@ function admitAlerts(alerts: readonly Alert[], { scope, tenant }: Permit): reado
   return admitted;
 }
 
-function scopedAlerts(all: PermittedAlertmanager, scope: SeriesScope): Partial<PermittedAlertmanager> {
+function scopedAlerts(
+  all: PermittedAlertmanager,
+  scope: SeriesScope,
+  backend: AlertmanagerBackend,
+): Partial<PermittedAlertmanager> {
+  let ownReceivers: ReadonlySet<string | undefined> | undefined;
+  const shown = <T extends Attempt>(attempt: T): T => {
+    if (attempt.error === undefined) return attempt;
+    ownReceivers ??= backend.receiversWithin(scope);
+    return ownReceivers.has(attempt.receiver) ? attempt : withoutError(attempt);
+  };
   const isInScope = scopeTest(scope);
   const visible = <T extends Alert>(alerts: unknown): T[] =>
     (alerts as T[]).filter(({ labels }) => isInScope(Labels.fromRecord(labels)));
@@ -133,7 +152,7 @@ function scopedAlerts(all: PermittedAlertmanager, scope: SeriesScope): Partial<P
     alertDelivery: async (query) =>
       visible<WithDeliveries>(await all.alertDelivery(query)).map((alert) => ({
         ...alert,
-        deliveries: alert.deliveries.map(withoutError),
+        deliveries: alert.deliveries.map(shown),
       })),
     async notifications(query) {
       const records = withVisible(await all.notifications({ ...query, limit: Number.POSITIVE_INFINITY }));
@@ -141,7 +160,7 @@ function scopedAlerts(all: PermittedAlertmanager, scope: SeriesScope): Partial<P
       return records.slice(0, query.limit).map((record) => {
         const firing = record.alerts.filter(({ status }) => status === 'firing').length;
         const status = firing > 0 ? 'firing' : 'resolved';
-        return { ...withoutError(record), status, firing, resolved: record.alerts.length - firing };
+        return { ...shown(record), status, firing, resolved: record.alerts.length - firing };
       });
     },
   };

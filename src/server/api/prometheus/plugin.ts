@@ -22,6 +22,7 @@ import { registerRemoteReadRoute } from './remote_read_route.ts';
 import { type RemoteWriteOptions, registerRemoteWriteRoute } from './remote_write_route.ts';
 import { rulerRoutes } from './ruler_routes.ts';
 import { registerStatusRoutes } from './status_routes.ts';
+import { redirectMimirtool, type TeamOptions, teamRoutes } from './team_routes.ts';
 import { registerTransferRoute, type TransferOptions } from './transfer_route.ts';
 
 /** Bytes of a form body. */
@@ -30,6 +31,7 @@ const formBytesMax = 10 * 1024 * 1024;
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly rules?: () => RulesBackend;
+  readonly teams?: TeamOptions;
   readonly isRulesApiEnabled?: boolean;
   /** Adds routes under `/api/v1`. */
   readonly registerRoutes?: (api: FastifyInstance) => void;
@@ -97,6 +99,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
       await registerTransferRoute(api, options);
       await api.register(async (readable) => {
         registerCors(readable, corsOrigin);
+        if (options.teams?.isEnabled) readable.addHook('onRequest', redirectMimirtool);
         registerQueryRoutes(readable, backend, clock);
         registerStatusRoutes(readable, backend);
         options.registerRoutes?.(readable);
@@ -128,6 +131,7 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
       clock,
       prefix: '/prometheus/config/v1',
     });
+  if (options.teams !== undefined) await app.register(teamRoutes, options.teams);
   refuseTheRest();
 };
 

@@ -43,6 +43,7 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
     return silence;
   };
   const backend: AlertmanagerBackend = {
+    receiversWithin: () => new Set(),
     status: async () => ({
       cluster: { peers: [], status: 'disabled' },
       config: { original: '<route>' },

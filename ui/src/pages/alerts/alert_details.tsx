@@ -1,7 +1,6 @@
 import { Stack } from '@mantine/core';
 import { Link } from 'wouter';
 import { useAlertmanager, useHasAlertmanager } from '../../api/hooks.ts';
-import { useMay } from '../../api/session.ts';
 import type { Delivery, Silence } from '../../api/types.ts';
 import { ErrorText, Status } from '../../components/feedback.tsx';
 import { Card, Facts } from '../../components/layout.tsx';
@@ -37,7 +36,6 @@ export function AlertDetails({
   outgoing?: OutgoingLabels;
 }) {
   const { labels, annotations, rule, routed } = alert;
-  const mayRoute = useMay('unrestricted');
   const inhibitors = alerts.filter(
     (other) => other.routed && routed?.status.inhibitedBy.includes(other.routed.fingerprint),
   );
@@ -58,11 +56,9 @@ export function AlertDetails({
       <Card
         title="Has it paged?"
         aside={
-          mayRoute && (
-            <Link href={pageLink('/routing', { labels: formatMatchers(matchersOf(labels)) })}>
-              Show its route
-            </Link>
-          )
+          <Link href={pageLink('/routing', { labels: formatMatchers(matchersOf(labels)) })}>
+            Show its route
+          </Link>
         }
       >
         {deliveries.length === 0 && (

@@ -1,8 +1,10 @@
 import { TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { ArrowRight } from 'lucide-react';
-import { useAlertmanager } from '../../api/hooks.ts';
-import { Loaded, Notice, Status } from '../../components/feedback.tsx';
+import { lazy, Suspense } from 'react';
+import { useAlertmanager, useApi } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
+import { Loaded, Loading, Notice, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader } from '../../components/layout.tsx';
 import { Chips } from '../../components/values.tsx';
 import { parseFilter } from '../../lib/matchers.ts';
@@ -21,10 +23,11 @@ interface Route {
   activeTimeIntervals: string[];
   matched: boolean;
   routes: Route[];
+  /** Only on the root. */
+  matchedReceivers?: string[];
 }
 
-const matchedReceivers = (route: Route): string[] =>
-  route.matched ? [route.receiver] : route.routes.flatMap(matchedReceivers);
+const TeamCard = lazy(() => import('../team_routing/team_card.tsx'));
 
 export function RoutingPage() {
   return (
@@ -34,13 +37,32 @@ export function RoutingPage() {
         description="An alert follows the first matching route on each level, unless that route continues."
       />
       <AlertmanagerRequired>
+        <OwnReceivers />
         <RouteTester />
       </AlertmanagerRequired>
     </>
   );
 }
 
+function OwnReceivers() {
+  const features = useApi<{ api?: { team_routing?: boolean } }>('features').data?.data;
+  const [isEditor, seesAll] = [useMay('editor'), useMay('unrestricted')];
+  if (!features || !isEditor) return null;
+  if (features.api?.team_routing)
+    return (
+      <Suspense fallback={<Loading />}>
+        <TeamCard />
+      </Suspense>
+    );
+  return seesAll ? null : (
+    <Notice tone="info" title="Teams cannot add their own receivers on this cluster">
+      An admin can allow it with <code>--alertmanager.teams.enable</code>.
+    </Notice>
+  );
+}
+
 function RouteTester() {
+  const seesAll = useMay('unrestricted');
   const [text, setText] = useParam('labels');
   const [settled] = useDebouncedValue(text, 250);
   const { matchers, words } = parseFilter(settled);
@@ -50,7 +72,7 @@ function RouteTester() {
       ? JSON.stringify(Object.fromEntries(matchers.map(({ name, value }) => [name, value])))
       : undefined;
   const query = useAlertmanager<Route>('routes', { labels }, { keepPrevious: true, refreshMs: 30_000 });
-  const receivers = query.data ? [...new Set(matchedReceivers(query.data.data))] : [];
+  const receivers = query.data?.data.matchedReceivers ?? [];
   return (
     <>
       <TextInput
@@ -63,6 +85,9 @@ function RouteTester() {
         error={!isValid && 'Write each label as name="value"'}
       />
       {receivers.length > 0 && <Notice tone="good" title={`Routed to ${receivers.join(', ')}`} />}
+      {labels && !seesAll && query.data && !query.isPlaceholderData && receivers.length === 0 && (
+        <Notice tone="warn" title="These labels are outside your selectors" />
+      )}
       <Loaded query={query} what="the routing tree">
         {(root) => (
           <Card padded>
@@ -70,6 +95,7 @@ function RouteTester() {
           </Card>
         )}
       </Loaded>
+      {!seesAll && <p className="muted">Below the main route, you see only your team's routes.</p>}
     </>
   );
 }
