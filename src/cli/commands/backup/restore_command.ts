@@ -41,10 +41,13 @@ interface Session {
 export function register(program: Command, cli: Cli): void {
   addSelectionOptions(addLocation(program.command('restore')))
     .description(
-      'Add the samples, silences, pushed groups and rule groups of a backup to a running cluster of any size',
+      'Add the samples, silences, rule groups and other contents of a backup to a running cluster of any size',
     )
     .option(...backupOption)
-    .option('--samples-only', 'Leave out silences, pushed groups and rule groups. --match implies this.')
+    .option(
+      '--samples-only',
+      'Leave out silences, rule groups and all else but samples. --match implies this.',
+    )
     .action((location: string, values: Values) =>
       withCluster(values, cli, (client, progress) => {
         const print = (line: string): void => {
