@@ -25,7 +25,7 @@ export const isSlothFile = (node: YamlNode): boolean =>
 const identifier = checked(string, (text) =>
   /^[a-z\d]([\w.-]*[a-z\d])?$/i.test(text)
     ? undefined
-    : 'it must start and end with a letter or digit, and may also contain ".", "_" and "-"',
+    : 'it may contain A-Z, a-z, 0-9, ".", "_" and "-", and must start and end with a letter or digit',
 );
 
 const seriesLabels = map(
