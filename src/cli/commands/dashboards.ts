@@ -39,7 +39,12 @@ function pathOf(uid: string): string {
 }
 
 /** A file that fails does not stop the others. */
-async function load(send: Send, files: readonly string[], { folder }: Values, cli: Cli): Promise<void> {
+async function load(
+  send: Send,
+  files: readonly string[],
+  { folder, tenant }: Values,
+  cli: Cli,
+): Promise<void> {
   const path = folder === undefined ? '' : `?${new URLSearchParams({ folder })}`;
   const fileByUid = new Map<string, string>();
   for (const file of files) {
@@ -51,6 +56,8 @@ async function load(send: Send, files: readonly string[], { folder }: Values, cl
       cli.out(
         `${replaced ? 'Replaced' : 'Saved'} dashboard "${title}"${owner && ` of ${owner}`} at /d/${uid}\n`,
       );
+      if (tenant && !owner.endsWith(`tenant ${tenant}`))
+        cli.error('Warning: --tenant was ignored, because the policy file has no tenants section\n');
       if (fileByUid.has(uid))
         cli.error(`Warning: ${file} has the same UID as ${fileByUid.get(uid)}, and replaced it\n`);
       fileByUid.set(uid, file);
