@@ -4,7 +4,7 @@
  */
 
 /** Each byte is copied into several buffers on its way. */
-const collectAfterBytes = 4 << 20;
+const collectAfterBytes = 2 << 20;
 
 let streamedBytes = 0;
 

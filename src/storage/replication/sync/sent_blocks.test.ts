@@ -45,7 +45,7 @@ const file: BlockCopy = { ...items, file: { verify: async () => {} } };
 
 test('several pieces of a file are in flight unless the link is slow, and its end waits for all', async () => {
   const { counts } = await send(file, 10);
-  assert.deepEqual([Math.max(...counts), counts.at(-1), counts.length], [4, 1, 22]);
+  assert.deepEqual([Math.max(...counts), counts.at(-1), counts.length], [8, 1, 22]);
   assert.equal(Math.max(...(await send(file, 2_000)).counts.slice(3)), 1);
   assert.equal(Math.max(...(await send(items, 10)).counts), 1);
 });

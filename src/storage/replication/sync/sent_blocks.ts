@@ -11,19 +11,23 @@ import {
   type Random,
 } from '../../../lib/base/index.ts';
 import type { PeerChannel } from '../../shards/index.ts';
-import { type BlockCopy, filePieceBytes } from '../../tsdb/index.ts';
+import type { BlockCopy } from '../../tsdb/index.ts';
 import { decodeStatuses, encodeFrames, frameOf, type ReplicaFrame } from '../frames.ts';
 import type { Delivery } from '../peer_link.ts';
 
 const backoff = { firstMs: 200 };
 const attemptsMax = 8;
-/** Smaller pieces share a message. */
-const messageBytes = filePieceBytes;
+/** Pieces of items must arrive in order, so they share one large message. Each piece of a file has its own. */
+const itemMessageBytes = 2 << 20;
 /**
  * The messages of a file that are in flight. They share the link, so on a slow one all would miss their deadline: each quick
  * response allows one more, and a slow one only `min`.
  */
-const inFlightLimits = { min: 1, first: 2, max: 4, quickMs: 500 } as const;
+const inFlightLimits = { min: 1, first: 2, quickMs: 500 } as const;
+/** A worker's blocks share this many, though each may have one. More would only wait in memory, and cause full collections. */
+const inFlightOfWorker = 8;
+/** The number of blocks that each worker is sending. */
+const transfers = new WeakMap<BlockDeps['peers'], { count: number }>();
 
 export interface BlockRoute {
   readonly node: string;
@@ -66,7 +70,7 @@ export async function sendBlock(copy: BlockCopy, route: BlockRoute, deps: BlockD
   };
   const begun = await send('block', [copy.head]);
   if (begun !== 'ok') return begun;
-  let delivery = await sendPieces(copy, (pieces) => send('piece', pieces), route, deps.clock);
+  let delivery = await sendPieces(copy, (pieces) => send('piece', pieces), route, deps);
   if (delivery === 'ok') delivery = await send('blockEnd', [(await copy.headWithDigests?.()) ?? copy.head]);
   // The receiver may have found damage that is on this disk, and that has to be repaired here.
   if (delivery === 'noBlock') await copy.file?.verify();
@@ -78,22 +82,27 @@ async function sendPieces(
   copy: BlockCopy,
   send: (pieces: readonly Uint8Array[]) => Promise<Delivery>,
   { budget }: BlockRoute,
-  clock: Clock,
+  { clock, peers }: BlockDeps,
 ): Promise<Delivery> {
-  const { min, first, max, quickMs } = inFlightLimits;
+  const { min, first, quickMs } = inFlightLimits;
   const inFlight = new Set<Promise<void>>();
   let allowed: number = first;
   let refusal: Delivery | undefined;
+  const running = transfers.get(peers) ?? { count: 0 };
+  transfers.set(peers, running);
+  const limit = (): number =>
+    copy.file === undefined ? 1 : Math.min(allowed, inFlightOfWorker / running.count);
+  running.count++;
   try {
-    for await (const { pieces, bytes } of inMessages(copy.pieces())) {
+    for await (const { pieces, bytes } of inMessages(copy)) {
       await budget(bytes);
-      while (inFlight.size >= (copy.file === undefined ? 1 : allowed)) await Promise.race(inFlight);
+      while (inFlight.size >= limit()) await Promise.race(inFlight);
       if (refusal !== undefined) break;
       const sentMs = clock.monotonicMs();
       const sent: Promise<void> = send(pieces).then((delivery) => {
         inFlight.delete(sent);
         if (copy.file !== undefined) pieces.forEach(freeBuffer);
-        allowed = clock.monotonicMs() - sentMs < quickMs ? Math.min(max, allowed + 1) : min;
+        allowed = clock.monotonicMs() - sentMs < quickMs ? allowed + 1 : min;
         if (delivery !== 'ok') refusal ??= delivery;
       });
       inFlight.add(sent);
@@ -101,18 +110,17 @@ async function sendPieces(
     }
   } finally {
     await Promise.all(inFlight);
+    running.count--;
   }
   return refusal ?? 'ok';
 }
 
-async function* inMessages(
-  all: AsyncIterable<Uint8Array>,
-): AsyncGenerator<{ pieces: Uint8Array[]; bytes: number }> {
+async function* inMessages(copy: BlockCopy): AsyncGenerator<{ pieces: Uint8Array[]; bytes: number }> {
   let message = { pieces: [] as Uint8Array[], bytes: 0 };
-  for await (const piece of all) {
+  for await (const piece of copy.pieces()) {
     message.pieces.push(piece);
     message.bytes += piece.length;
-    if (message.bytes < messageBytes) continue;
+    if (copy.file === undefined && message.bytes < itemMessageBytes) continue;
     yield message;
     message = { pieces: [], bytes: 0 };
   }

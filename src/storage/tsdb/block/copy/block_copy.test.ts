@@ -26,7 +26,7 @@ async function filledSet(
     const series = Array.from({ length: 800 }, (_, i) =>
       oneSeries(
         { __name__: i % 2 === 0 ? 'up' : 'down', i: `${i}` },
-        ...Array.from({ length: 240 }, (_, k) => [at * W + k * 15_000, Math.sin(i * 1000 + k + at)] as const),
+        ...Array.from({ length: 120 }, (_, k) => [at * W + k * 15_000, Math.sin(i * 1000 + k + at)] as const),
       ),
     );
     await set.flush({ startMs: at * W, epoch: at + 1, series: inOrder(series) });

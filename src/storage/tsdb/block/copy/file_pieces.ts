@@ -24,7 +24,7 @@ import { syncBytes } from '../stored/file_sink.ts';
 import { type Assembler, mustBeSentAgain } from './block_intake.ts';
 
 /** A piece ends with the item that reaches this size. */
-export const filePieceBytes: number = 1 << 20;
+export const filePieceBytes: number = 512 << 10;
 /** Each piece is followed by its offset in the file. */
 const offsetBytes = 8;
 
