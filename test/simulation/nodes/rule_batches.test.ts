@@ -4,6 +4,7 @@ import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { VirtualCluster } from './cluster.ts';
 
 const instances = ['a', 'b', 'c', 'd', 'e', 'f'];
+const alertmanager = '{ route: { receiver: none }, receivers: [{ name: none }] }';
 const rules = JSON.stringify({
   groups: [
     {
@@ -22,7 +23,6 @@ const rules = JSON.stringify({
 });
 
 test('rules that had no series fire at the first evaluation after a sample arrives in any shard', () => {
-  const alertmanager = '{ route: { receiver: none }, receivers: [{ name: none }] }';
   const cluster = new VirtualCluster({
     seed: 1,
     nodes: 3,
@@ -46,6 +46,33 @@ test('rules that had no series fire at the first evaluation after a sample arriv
         (await node.query('last_over_time(seen[10s])', clock.nowMs()))?.[0]?.values[0]?.[1],
         `${i + 1}`,
       );
+    }
+    assert.deepEqual(cluster.faults, []);
+  };
+  return cluster.world.runUntil(run());
+});
+
+test('of two rules that record the same series in one write, the first wins, in every shard', () => {
+  const twins = instances.flatMap((instance) =>
+    [1, 100].map((value) => ({ record: 'twin', expr: `vector(${value})`, labels: { instance } })),
+  );
+  const cluster = new VirtualCluster({
+    seed: 1,
+    nodes: 3,
+    copies: 2,
+    shards: 8,
+    targets: 1,
+    rules: JSON.stringify({ groups: [{ name: 'twins', interval: '5s', rules: twins }] }),
+    alertmanager,
+  });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    await cluster.pause(30_000);
+    for (const name of ['node-1', 'node-2', 'node-3']) {
+      const result = await cluster
+        .node(name)
+        .query('sum(max_over_time(twin[1m]) and twin)', cluster.world.clock.nowMs());
+      assert.equal(result?.[0]?.values[0]?.[1], `${instances.length}`);
     }
     assert.deepEqual(cluster.faults, []);
   };
