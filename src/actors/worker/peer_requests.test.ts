@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { systemClock } from '../../lib/base/index.ts';
+import { CodedError, systemClock } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
-import { type ChannelRequest, encodeShardBatch, requestKinds } from '../../lib/rpc/index.ts';
+import { type ChannelRequest, encodeShardBatch, requestKinds, type ShardBatch } from '../../lib/rpc/index.ts';
 import { TestInbox } from '../../lib/runtime/testing/index.ts';
 import { noTracer } from '../../lib/tracing/index.ts';
-import { type ControlMessage, noteUnlistedCall } from '../../storage/shards/index.ts';
+import { type ControlMessage, noteUnlistedCall, PeerChannel } from '../../storage/shards/index.ts';
 import { emptyOutcome } from '../../storage/tsdb/index.ts';
 import { PeerRequests } from './peer_requests.ts';
 
@@ -46,6 +46,43 @@ test('what an owner stores without a quorum does not count for a sender that has
   await assert.rejects(send(true), /a has no quorum/);
   assert.equal(appends, 1, 'the quorum was lost during the first, and the second is not attempted');
   await send(false);
+});
+
+test('the parts of a write for one node are one request, and each has its own outcome from its worker', async () => {
+  const view = { isAt: () => true, self: 'a', isProvisional: false };
+  const append = async ({ shard, batch }: ShardBatch) => {
+    if (shard === 2) throw new CodedError('not_owner', 'moved');
+    return { ...emptyOutcome(), appended: shard, verdicts: batch };
+  };
+  const workers = [0, 1].map((index) =>
+    serverOf({ view, hosted: { isMine: (shard) => shard % 2 === index }, received: { append } }),
+  );
+  const kinds: string[] = [];
+  const request = async ({ payload, ...sent }: ChannelRequest) => {
+    kinds.push(sent.kind);
+    const byWorker = Map.groupBy(sent.shards, (shard) => workers[shard % 2]);
+    return (
+      await Promise.all(
+        [...byWorker].map(([serve, shards]) => serve({ ...sent, payload: payload.slice(), shards })),
+      )
+    ).flat();
+  };
+  const client = { request };
+  const write = (format: string) => {
+    const peers = new PeerChannel({ format, hasQuorum: true }, { to: () => client }, noTracer);
+    const part = { epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true };
+    const outcomes = [1, 2, 4].map((shard) =>
+      peers.append('a', { ...part, shard, batch: Uint8Array.of(shard, 7) }).then(
+        ({ appended, verdicts }) => `${appended} ${verdicts}`,
+        ({ code }) => code,
+      ),
+    );
+    return Promise.all(outcomes);
+  };
+  for (const format of ['0.6', '0.5']) assert.deepEqual(await write(format), ['1 1,7', 'not_owner', '4 4,7']);
+  assert.deepEqual(kinds, ['appends', 'append', 'append', 'append']);
+  view.isProvisional = true;
+  assert.deepEqual(await write('0.6'), Array(3).fill('shard_unavailable'));
 });
 
 test('frames of an owner without a quorum are acknowledged only after the node has noted them', async () => {

@@ -4,6 +4,8 @@ import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
   type ChannelRequest,
   decodeShardBatch,
+  decodeShardBatches,
+  encodeAppendResults,
   encodeOutcome,
   type RequestContext,
   requestKinds,
@@ -78,10 +80,14 @@ export class PeerRequests {
   }
 
   #handle(request: ChannelRequest, context: RequestContext): Promise<Uint8Array> {
-    const { deletionFence, compare, executions } = this.#parts;
+    const { deletionFence, compare, executions, received } = this.#parts;
     switch (request.kind) {
+      case requestKinds.appends:
+        return this.#fenced(request, () => this.#append(request));
       case requestKinds.append:
-        return this.#append(request);
+        return this.#fenced(request, () =>
+          received.append(decodeShardBatch(request.payload)).then(encodeOutcome),
+        );
       case requestKinds.replicate:
         return this.#replicate(request);
       case requestKinds.probe:
@@ -93,9 +99,17 @@ export class PeerRequests {
     }
   }
 
+  async #append({ payload }: ChannelRequest): Promise<Uint8Array> {
+    const { hosted, received } = this.#parts;
+    const appends = decodeShardBatches(payload).map((one) =>
+      hosted.isMine(one.shard) ? received.append(one) : undefined,
+    );
+    return encodeAppendResults(await Promise.allSettled(appends));
+  }
+
   /** A node without a quorum refuses writes from a sender that has one, since it may no longer own the shard. */
-  async #append({ payload, hasQuorum }: ChannelRequest): Promise<Uint8Array> {
-    const { view, received } = this.#parts;
+  async #fenced({ hasQuorum }: ChannelRequest, append: () => Promise<Uint8Array>): Promise<Uint8Array> {
+    const { view } = this.#parts;
     const fence = (): void => {
       if (!hasQuorum || !view.isProvisional) return;
       throw new CodedError(
@@ -104,10 +118,10 @@ export class PeerRequests {
       );
     };
     fence();
-    const outcome = await received.append(decodeShardBatch(payload));
+    const response = await append();
     // The quorum may have been lost while the append waited for replicas.
     fence();
-    return encodeOutcome(outcome);
+    return response;
   }
 
   /** Frames from an owner without a quorum are acknowledged only after this node has durably flagged unlisted data. */

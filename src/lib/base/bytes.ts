@@ -162,6 +162,17 @@ export class ByteWriter {
   }
 }
 
+/**
+ * Copies what was written into Node's buffer pool, which is much cheaper than `finish`. The copy keeps a part of the pool
+ * alive, so it must be short-lived, and it cannot be transferred.
+ */
+export function pooledCopy({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> {
+  const { buffer, byteOffset } = Buffer.allocUnsafe(length);
+  const copy = new Uint8Array(buffer, byteOffset, length);
+  copy.set(bytes.subarray(0, length));
+  return copy;
+}
+
 /** Thrown by ByteReader when the bytes end early or hold an impossible value. */
 export class ByteFormatError extends Error {
   override readonly name = 'ByteFormatError';
@@ -169,13 +180,16 @@ export class ByteFormatError extends Error {
 
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
+  /** Most readers never need one. */
+  #view: DataView | undefined;
   #at = 0;
 
   constructor(bytes: ArrayBufferView) {
     // A plain Uint8Array even for a Buffer, whose `slice` shares memory where that of a Uint8Array copies.
-    this.#bytes = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#bytes =
+      bytes.constructor === Uint8Array
+        ? (bytes as Uint8Array)
+        : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   }
 
   get remaining(): number {
@@ -184,6 +198,7 @@ export class ByteReader {
 
   /** Of `bytes`. */
   get view(): DataView {
+    this.#view ??= new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
     return this.#view;
   }
 
@@ -212,19 +227,19 @@ export class ByteReader {
   }
 
   u8(): number {
-    return this.#view.getUint8(this.skip(1));
+    return this.#bytes[this.skip(1)] as number;
   }
 
   u32(): number {
-    return this.#view.getUint32(this.skip(4), true);
+    return this.view.getUint32(this.skip(4), true);
   }
 
   u64(): bigint {
-    return this.#view.getBigUint64(this.skip(8), true);
+    return this.view.getBigUint64(this.skip(8), true);
   }
 
   f64(): number {
-    return this.#view.getFloat64(this.skip(8), true);
+    return this.view.getFloat64(this.skip(8), true);
   }
 
   varint(): number {

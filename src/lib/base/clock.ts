@@ -64,3 +64,7 @@ export function delay(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
 export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   return delay(clock, delayMs, signal).catch(() => undefined);
 }
+
+/** Resolves once the I/O that is ready has been handled, so that the work it causes can be done together. */
+export const endOfTurn = ({ soon }: Clock): Promise<void> =>
+  soon === undefined ? Promise.resolve() : new Promise((resolve) => soon(resolve));

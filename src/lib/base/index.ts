@@ -1,7 +1,15 @@
 export { AssertionError, assert } from './assert.ts';
 export { ByteBudget } from './byte_budget.ts';
-export { ByteFormatError, ByteReader, ByteWriter, concatBytes, copyBytes, sameBytes } from './bytes.ts';
-export { type Clock, delay, pause, systemClock, type Timer } from './clock.ts';
+export {
+  ByteFormatError,
+  ByteReader,
+  ByteWriter,
+  concatBytes,
+  copyBytes,
+  pooledCopy,
+  sameBytes,
+} from './bytes.ts';
+export { type Clock, delay, endOfTurn, pause, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { freeBuffer, noteStreamed } from './dead_buffers.ts';
 export { CodedError, errorText } from './errors.ts';

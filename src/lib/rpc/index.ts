@@ -12,12 +12,13 @@ export {
 } from './channel/pipe.ts';
 export { ChannelServer, type RequestContext, type Serve } from './channel/server.ts';
 export {
-  decodeOutcome,
-  decodeShardBatch,
-  encodeOutcome,
-  encodeShardBatch,
+  decodeAppendResults,
+  decodeShardBatches,
+  encodeAppendResults,
   type ShardBatch,
+  ShardBatchesWriter,
 } from './channel/write_codec.ts';
+export { decodeOutcome, decodeShardBatch, encodeOutcome, encodeShardBatch } from './compat/append_0_5.ts';
 export {
   ClusterFormatError,
   ClusterOptionError,

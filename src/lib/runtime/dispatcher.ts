@@ -48,10 +48,12 @@ export class EventLoopScheduler implements Scheduler {
   #usedMs = 0;
   #usedTurns = 0;
   readonly #drain = (): void => this.#run();
-  readonly #drainFresh = (): void => {
+  /** Each turn of the event loop has a new slice. Otherwise its end would fall between actors whose writes could go together. */
+  readonly #renew = (): void => {
+    const wasSpent = this.#isSpent;
     this.#usedMs = 0;
     this.#usedTurns = 0;
-    this.#run();
+    if (wasSpent && this.#armed) this.#run();
   };
 
   constructor(clock: Clock) {
@@ -65,14 +67,18 @@ export class EventLoopScheduler implements Scheduler {
 
   #arm(): void {
     this.#armed = true;
-    if (this.#usedMs >= sliceMsMax || this.#usedTurns >= sliceTurnsMax) setImmediate(this.#drainFresh);
-    else queueMicrotask(this.#drain);
+    if (!this.#isSpent) queueMicrotask(this.#drain);
+  }
+
+  get #isSpent(): boolean {
+    return this.#usedMs >= sliceMsMax || this.#usedTurns >= sliceTurnsMax;
   }
 
   #run(): void {
     let beforeMs = this.#clock.monotonicMs();
     try {
       while (this.#ready.size > 0) {
+        if (this.#usedTurns++ === 0) setImmediate(this.#renew);
         const task = this.#shift();
         const more = task.runTurn(task.turnMessages);
         const afterMs = this.#clock.monotonicMs();
@@ -80,7 +86,7 @@ export class EventLoopScheduler implements Scheduler {
         this.#usedMs += afterMs - beforeMs;
         beforeMs = afterMs;
         if (more) this.#push(task);
-        if (++this.#usedTurns >= sliceTurnsMax || this.#usedMs >= sliceMsMax) break;
+        if (this.#isSpent) break;
       }
     } finally {
       this.#armed = false;

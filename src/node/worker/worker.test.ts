@@ -120,7 +120,7 @@ class Node implements Peers {
 
   /** Stands for the workers of all other nodes. */
   serve: Serve = async ({ kind }) => {
-    if (kind === requestKinds.append) throw new CodedError('store_failed', 'the other node is broken');
+    if (kind === requestKinds.appends) throw new CodedError('store_failed', 'the other node is broken');
     throw new CodedError('transport_unavailable', 'refused');
   };
 

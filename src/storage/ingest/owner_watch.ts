@@ -26,7 +26,16 @@ export class OwnerWatch {
     return new Promise((resolve, reject) => {
       const pending = { shard, owner, reject };
       this.#pending.add(pending);
-      void request.then(resolve, reject).then(() => this.#pending.delete(pending));
+      request.then(
+        (result) => {
+          this.#pending.delete(pending);
+          resolve(result);
+        },
+        (error: unknown) => {
+          this.#pending.delete(pending);
+          reject(error);
+        },
+      );
     });
   }
 }

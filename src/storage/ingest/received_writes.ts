@@ -50,12 +50,22 @@ export class ReceivedWrites {
     // Ordinary writes count under the ownership that holds now; handed-over data under the one it was written in.
     const underEpoch = bypassOutOfOrder ? epoch : view.sampleEpoch(shard);
     const { isPromised, lastDeletion } = one;
-    return this.#router.appendOwn(hosted, {
-      ...received,
+    const { batch, isRepeated, hasSenders = false, isRuleResult = false, isLate = false } = received;
+    const own = {
+      batch,
+      encoded: received.encoded,
+      isRepeated,
+      hasSenders,
+      isRuleResult,
+      isLate,
       epoch: underEpoch,
       bypassOutOfOrder,
       isPromised,
       lastDeletion,
-    });
+    };
+    const outcome = await this.#router.appendOwn(hosted, own);
+    // After a failure, the shard may still read the batch.
+    received.release?.();
+    return outcome;
   }
 }

@@ -86,6 +86,7 @@ export interface OwnAppend
     'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate' | 'lastDeletion'
   > {
   readonly batch: WriteBatch;
+  readonly encoded?: AppendOptions['encoded'];
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
   readonly isRepeated: boolean;
@@ -364,6 +365,7 @@ export class Router {
           (replyTo) => ({
             type: 'append',
             batch,
+            encoded: own.hasSenders === true ? undefined : own.encoded,
             epoch,
             bypassOutOfOrder,
             isLate,

@@ -10,7 +10,7 @@
 import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../../lib/base/index.ts';
 import { type DataFormat, decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { actorErrorCodes } from '../shards/index.ts';
-import { ReplicaBatches, SentRecords } from '../tsdb/index.ts';
+import { type ReplicaBatch, ReplicaBatches, SentRecords } from '../tsdb/index.ts';
 
 const referringVersion = 3;
 /** The first batch of a stream. */
@@ -97,7 +97,7 @@ export class SentBatches {
   }
 }
 
-export interface ReceivedBatch extends Origin {
+export interface ReceivedBatch extends Origin, Partial<Pick<ReplicaBatch, 'encoded' | 'release'>> {
   readonly batch: WriteBatch;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
@@ -113,7 +113,7 @@ interface IncomingStream {
 export class ReceivedBatches {
   readonly #clock: Clock;
   /** By sender and shard. */
-  readonly #streams = new Map<string, IncomingStream>();
+  readonly #streams = new Map<number, IncomingStream>();
   #sweptMs = 0;
 
   constructor(clock: Clock) {
@@ -128,7 +128,7 @@ export class ReceivedBatches {
     if (bytes[0] !== referringVersion) return { batch: decodeWriteBatch(bytes), isRepeated: false };
     const reader = new ByteReader(bytes);
     reader.u8();
-    const key = `${reader.u32()} ${shard}`;
+    const key = reader.u32() + shard * 2 ** 32;
     const number = reader.varint();
     const flags = reader.u8();
     const begins = (flags & beginsFlag) !== 0;
@@ -142,11 +142,13 @@ export class ReceivedBatches {
     if (stream?.number !== number) throw unknownStream(shard);
     stream.usedMs = nowMs;
     try {
-      const { batch } = stream.batches.batchOf(reader.raw(reader.remaining));
+      const { batch, encoded, release } = stream.batches.batchOf(reader.raw(reader.remaining));
       const { idCount, seriesCount } = stream.batches;
       if (idCount > spareIds + seriesCount * idsPerSeriesMax) this.#streams.delete(key);
       return {
         batch,
+        encoded,
+        release,
         isRepeated: (flags & repeatedFlag) !== 0,
         ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
         ...((flags & ruleResultFlag) !== 0 && { isRuleResult: true }),

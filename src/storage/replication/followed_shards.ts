@@ -12,13 +12,15 @@ const responseDeadlineMs = 4_000;
 const storeDeadlineMs = 3_600_000;
 /** How long to wait for a newer table that the sender already has. */
 const newerTableMs = 1_000;
+/** The shards of a larger message are stored in their actors' turns, so that other work runs in between. */
+const atOnceBytesMax = 256 << 10;
 
 type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'splits'>;
 
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly replication: Pick<Replication, 'actors'>;
+  readonly replication: Pick<Replication, 'actors' | 'running'>;
 }
 
 export class FollowedShards {
@@ -26,7 +28,7 @@ export class FollowedShards {
   readonly #hosted: Shards;
   readonly #deps: Deps;
   /** Shards that are still storing records, or blocks, after the response deadline. Retries would only add to them. */
-  readonly #clogged = new Set<string>();
+  readonly #clogged = new Set<number>();
 
   constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
@@ -36,13 +38,37 @@ export class FollowedShards {
 
   /** Resolves with an encoded status for each of this worker's shards. Rejects when the message can't be read. */
   async take(payload: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
+    const byShard = new Map<number, ReplicaFrame[]>();
+    for (const frame of decodeFrames(payload)) {
+      const frames = byShard.get(frame.shard);
+      if (frames !== undefined) frames.push(frame);
+      else if (this.#hosted.isMine(frame.shard)) byShard.set(frame.shard, [frame]);
+    }
     const statuses = new Map<number, FrameStatus>();
-    const byShard = Map.groupBy(decodeFrames(payload), ({ shard }) => shard);
-    await Promise.all(
-      [...byShard].map(async ([shard, frames]) => {
-        if (this.#hosted.isMine(shard)) statuses.set(shard, await this.#takeAll(shard, frames));
-      }),
-    );
+    const { promise: complete, resolve } = Promise.withResolvers<void>();
+    const timer = this.#deps.clock.after(responseDeadlineMs, resolve);
+    const storing: { readonly shard: number; readonly lane: number; readonly stored: Promise<void> }[] = [];
+    for (const [shard, frames] of byShard) {
+      const lane = laneOf(shard, frames);
+      const followed = payload.length <= atOnceBytesMax ? this.#follow(shard, lane, frames) : undefined;
+      const stored = (followed ?? this.#takeAll(shard, lane, frames)).then((status) => {
+        if (statuses.set(shard, status).size === byShard.size) resolve();
+      });
+      storing.push({ shard, lane, stored });
+    }
+    if (byShard.size > 0) await complete;
+    timer.cancel();
+    for (const { shard, lane, stored } of storing) {
+      if (statuses.has(shard)) continue;
+      statuses.set(shard, 'failed');
+      this.#clogged.add(lane);
+      void stored.then(() => this.#clogged.delete(lane));
+      warnUnstored(
+        this.#deps.log,
+        shard,
+        new CodedError('timeout', `not stored within ${responseDeadlineMs} ms`),
+      );
+    }
     return encodeStatuses(statuses);
   }
 
@@ -60,13 +86,25 @@ export class FollowedShards {
     });
   }
 
-  async #takeAll(shard: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
+  /** Undefined if the frames have to wait for anything. Never rejects. */
+  #follow(shard: number, lane: number, frames: readonly ReplicaFrame[]): Promise<FrameStatus> | undefined {
+    const { table, deletions, isSplitting } = this.#view;
+    const isCurrent = (frame: ReplicaFrame): boolean =>
+      frame.epoch === table.shards[shard]?.epoch &&
+      (frame.lastDeletion ?? 0) <= deletions.last &&
+      !this.#isStale(frame);
+    if (isSplitting || this.#clogged.has(lane) || !frames.every(isCurrent)) return undefined;
+    return this.#deps.replication.running.get(shard)?.follow(frames);
+  }
+
+  /** Never rejects. */
+  async #takeAll(shard: number, lane: number, frames: ReplicaFrame[]): Promise<FrameStatus> {
     const { splits } = this.#view;
     const deletion = frames.reduce((max, { lastDeletion = 0 }) => Math.max(max, lastDeletion), 0);
     // Wait for the deletion: if it were applied later, it would remove samples that were written after it.
     if (deletion > this.#view.deletions.last && !(await this.#view.learnsOfDeletion(deletion)))
       return 'failed';
-    const epoch = Math.max(...frames.map((frame) => frame.epoch));
+    const epoch = frames.reduce((max, frame) => Math.max(max, frame.epoch), 0);
     const isAhead = (): boolean => epoch > (this.#view.table.shards[shard]?.epoch ?? 0);
     // Wait for the newer table. Under its old one this node may own the shard, and would wait for its own
     // followers.
@@ -74,38 +112,18 @@ export class FollowedShards {
     if (isAhead()) return 'failed';
     const isHandoff = frames[0]?.kind === 'handOver';
     if (!isHandoff && frames.some((frame) => this.#isStale(frame))) return 'stale';
-    // Blocks and records have separate lanes, so that a slow block does not delay records.
-    const lane = `${shard} ${isHandoff || frames.every(({ kind }) => blockKinds.has(kind))}`;
     if (this.#clogged.has(lane)) return 'failed';
     try {
-      return await this.#inTime(lane, this.#store(shard, frames, splits));
+      await this.#hosted.host(shard);
+      const actor = this.#deps.replication.actors.get(shard);
+      if (actor === undefined || !this.#view.isAt(splits)) return 'failed';
+      return await actor.ask<FrameStatus>(
+        (replyTo) => ({ type: 'frames', frames, replyTo }),
+        storeDeadlineMs,
+      );
     } catch (error) {
       warnUnstored(this.#deps.log, shard, error);
       return 'failed';
-    }
-  }
-
-  async #store(shard: number, frames: ReplicaFrame[], splits: number): Promise<FrameStatus> {
-    await this.#hosted.host(shard);
-    if (!this.#view.isAt(splits)) return 'failed';
-    const actor = this.#deps.replication.actors.get(shard);
-    return (
-      actor?.ask<FrameStatus>((replyTo) => ({ type: 'frames', frames, replyTo }), storeDeadlineMs) ?? 'failed'
-    );
-  }
-
-  async #inTime<T>(lane: string, stored: Promise<T>): Promise<T> {
-    const { promise: late, reject } = Promise.withResolvers<never>();
-    const timer = this.#deps.clock.after(responseDeadlineMs, () => {
-      this.#clogged.add(lane);
-      const end = (): boolean => this.#clogged.delete(lane);
-      stored.then(end, end);
-      reject(new CodedError('timeout', `not stored within ${responseDeadlineMs} ms`));
-    });
-    try {
-      return await Promise.race([stored, late]);
-    } finally {
-      timer.cancel();
     }
   }
 
@@ -117,4 +135,10 @@ export class FollowedShards {
     const isReplica = entry.replicas.includes(self) || entry.inSync.includes(self);
     return entry.epoch > epoch || entry.owner === self || !isReplica;
   }
+}
+
+/** A shard's blocks and records have separate lanes, so that a slow block does not delay records. */
+function laneOf(shard: number, frames: readonly ReplicaFrame[]): number {
+  const isBulk = frames[0]?.kind === 'handOver' || frames.every(({ kind }) => blockKinds.has(kind));
+  return shard * 2 + Number(isBulk);
 }

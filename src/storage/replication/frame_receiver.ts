@@ -35,11 +35,20 @@ export class FrameReceiver {
     this.#blocks = new BlockReceiver(store, deps);
   }
 
+  /** Whether these are only records, and the next ones of the current stream. */
+  continues(frames: readonly ReplicaFrame[]): boolean {
+    const current = this.#stream;
+    return frames.every(
+      ({ kind, stream, place }, at) =>
+        kind === 'record' && stream === current?.number && place?.index === current.applied + at,
+    );
+  }
+
   /** Resolves when the frames are in the WAL. For a block, the last frame decides the status. */
   async take(frames: readonly ReplicaFrame[]): Promise<FrameStatus> {
-    const [first, ...rest] = frames;
-    if (first?.kind === 'handOver') return this.#takeHandedOff(first, rest);
-    const stored: Promise<unknown>[] = [];
+    const first = frames[0];
+    if (first?.kind === 'handOver') return this.#takeHandedOff(first, frames.slice(1));
+    const stored: Promise<boolean>[] = [];
     let status: FrameStatus = 'ok';
     let isUnknown = false;
     for (const frame of frames) {
@@ -56,7 +65,8 @@ export class FrameReceiver {
           isUnknown = !(await taken) || isUnknown;
       }
     }
-    if (isUnknown || (await Promise.all(stored)).includes(false)) return 'unknownStream';
+    for (const taken of stored) isUnknown ||= !(await taken);
+    if (isUnknown) return 'unknownStream';
     this.#forgetGoneSeries();
     return status;
   }

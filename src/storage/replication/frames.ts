@@ -127,7 +127,7 @@ export function decodeFrames(bytes: Uint8Array): ReplicaFrame[] {
         epoch,
         stream,
         kind,
-        ...((bits & placeFlag) !== 0 && { place: readPlace(reader) }),
+        place: (bits & placeFlag) === 0 ? undefined : readPlace(reader),
         dataEpoch: reader.varint(),
         lastDeletion,
         bytes: reader.block(),

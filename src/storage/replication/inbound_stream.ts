@@ -4,6 +4,7 @@ import { decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { actorErrorCodes, type ClusterView, decompressSamples } from '../shards/index.ts';
 import {
   type AppendOptions,
+  type AppendOutcome,
   type ForeignOrigin,
   ReplicaBatches,
   readStampVector,
@@ -16,6 +17,12 @@ export interface InboundDeps {
   readonly clock: Clock;
   /** Called when this replica has samples that its owner may lack. */
   readonly onAhead: () => void;
+}
+
+/** Keeps a frame in its place in the stream. */
+interface Turn {
+  readonly precondition: () => void;
+  readonly onApplied?: () => void;
 }
 
 export class InboundStream {
@@ -45,28 +52,51 @@ export class InboundStream {
 
   /** Rejects unless all of the frame is stored. */
   take(frame: ReplicaFrame): Promise<unknown> {
-    this.received++;
-    this.last = this.#take(frame);
+    const index = this.received++;
+    const isRecord = frame.kind === 'record' || frame.kind === 'definitions';
+    this.last = isRecord ? this.#takeRecord(frame, index) : this.#takeOther(frame, this.#turnOf(index));
     return this.last;
   }
 
-  async #take(frame: ReplicaFrame): Promise<void> {
+  #isNext(index: number): boolean {
+    return this.applied === index && this.#store.incarnation === this.#incarnation;
+  }
+
+  #turnOf(index: number): Required<Turn> {
+    return {
+      precondition: () => {
+        if (!this.#isNext(index))
+          throw new CodedError(actorErrorCodes.unavailable, 'an earlier record of the stream was not stored');
+      },
+      onApplied: () => {
+        this.applied = index + 1;
+      },
+    };
+  }
+
+  #takeRecord(frame: ReplicaFrame, index: number): Promise<unknown> {
+    const { view, clock } = this.#deps;
+    try {
+      const record = this.batches.batchOf(decompressSamples(frame.bytes));
+      const isTrusted =
+        !this.#isHandoff && this.#isNext(index) && (frame.lastDeletion ?? 0) >= view.deletions.last;
+      const followed = isTrusted ? this.#store.follow(record, originOf(frame), clock.nowMs()) : undefined;
+      if (followed !== undefined) this.applied++;
+      const stored =
+        followed ?? this.#append(record.batch, record.epoch, frame, this.#turnOf(index), record.encoded);
+      // The store is done with the columns of a replica's record once they are in the head.
+      if (this.applied > index) record.release();
+      return stored;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
+  async #takeOther(frame: ReplicaFrame, turn: Required<Turn>): Promise<void> {
     const { kind, bytes, dataEpoch } = frame;
-    const index = this.received - 1;
-    const precondition = (): void => {
-      if (this.applied !== index || this.#store.incarnation !== this.#incarnation)
-        throw new CodedError(actorErrorCodes.unavailable, 'an earlier record of the stream was not stored');
-    };
-    const onApplied = (): void => {
-      this.applied = index + 1;
-    };
-    const turn = { precondition, onApplied };
+    const { precondition, onApplied } = turn;
     if (kind === 'batch')
       return this.#append(decodeWriteBatch(decompressSamples(bytes)), dataEpoch, frame, turn);
-    if (kind === 'record' || kind === 'definitions') {
-      const { batch, epoch } = this.batches.batchOf(decompressSamples(bytes));
-      return this.#append(batch, epoch, frame, turn);
-    }
     precondition();
     const stored = kind === 'headPart' ? this.#takeHeadPart(frame) : this.#takeStamps(frame);
     if (stored === undefined)
@@ -78,26 +108,26 @@ export class InboundStream {
     await stored;
   }
 
-  async #append(
+  #append(
     batch: WriteBatch,
     epoch: number,
     frame: ReplicaFrame,
-    { precondition, onApplied }: { readonly precondition: () => void; readonly onApplied?: () => void },
+    { precondition, onApplied }: Turn,
+    encoded?: AppendOptions['encoded'],
   ): Promise<void> {
     const { view, clock } = this.#deps;
-    const source: Partial<AppendOptions> = this.#isHandoff
-      ? { bypassOutOfOrder: true }
-      : { isReplica: true, origin: originOf(frame) };
-    const { limited } = await this.#store.append(batch, {
-      ...source,
+    const appended = this.#store.append(batch, {
+      bypassOutOfOrder: this.#isHandoff,
+      isReplica: !this.#isHandoff,
+      origin: this.#isHandoff ? undefined : originOf(frame),
+      encoded,
       epoch,
       nowMs: clock.nowMs(),
       precondition,
       missedDeletions: () => view.deletions.after(frame.lastDeletion ?? 0),
       onAdmitted: (outcome) => (outcome.limited === 0 ? onApplied?.() : undefined),
     });
-    if (limited > 0)
-      throw new CodedError(actorErrorCodes.unavailable, `there is no room for ${limited} samples`);
+    return appended.then(assertComplete);
   }
 
   /** Undefined if the samples have to be appended one by one: for a deletion that the sender lacked, or for remote write. */
@@ -118,6 +148,11 @@ export class InboundStream {
     else if (stamp !== undefined) target.checkpoint(lastSequence, stamp);
     return target.merge(stamps);
   }
+}
+
+function assertComplete({ limited }: AppendOutcome): void {
+  if (limited > 0)
+    throw new CodedError(actorErrorCodes.unavailable, `there is no room for ${limited} samples`);
 }
 
 const originOf = ({ place }: ReplicaFrame): ForeignOrigin => place ?? {};

@@ -47,7 +47,7 @@ class World {
       dataEpoch: 0,
       bytes: new Uint8Array(size),
     };
-    void this.link.send(frame, mayWait).then((delivery) => this.delivered.push(`${stream} ${delivery}`));
+    void this.link.send([frame], mayWait).then((delivery) => this.delivered.push(`${stream} ${delivery}`));
     await turn();
   }
 }

@@ -34,7 +34,9 @@ export type Delivery = FrameStatus | 'lost';
 
 interface Waiting {
   readonly frame: ReplicaFrame;
+  /** Shared by the frames that were sent together. */
   readonly done: (delivery: Delivery) => void;
+  readonly isLast: boolean;
 }
 
 export class PeerLink {
@@ -67,25 +69,24 @@ export class PeerLink {
     return this.#queueBytes;
   }
 
-  /** With `mayWait` the frame is held for batching. */
-  send(frame: ReplicaFrame, mayWait = false): Promise<Delivery> {
+  /**
+   * Takes at least one frame. Resolves with `ok`, or with the outcome of the first frame that was not stored. With `mayWait`
+   * the frames are held for batching.
+   */
+  send(frames: readonly ReplicaFrame[], mayWait = false): Promise<Delivery> {
     const { promise, resolve: done } = Promise.withResolvers<Delivery>();
     this.#isUrgent ||= !mayWait;
     if (!mayWait && this.#pause?.isForBatch === true) this.#pause.end();
-    this.#queue.push({ frame, done });
-    this.#queueBytes += frame.bytes.length + frameOverheadBytes;
+    for (const frame of frames) {
+      this.#queue.push({ frame, done, isLast: frame === frames.at(-1) });
+      this.#queueBytes += frame.bytes.length + frameOverheadBytes;
+    }
     if (this.#queueBytes > queueBytesMax || this.#isClosed) this.#loseAll();
     if (this.#isRunning || this.#queue.length === 0) return promise;
     this.#isRunning = true;
     // Other frames of this event loop turn go in the same message.
     queueMicrotask(() => void this.#run());
     return promise;
-  }
-
-  /** Resolves with `ok`, or with the outcome of the first frame that was not stored. */
-  async sendAll(frames: readonly ReplicaFrame[], mayWait = false): Promise<Delivery> {
-    const deliveries = await Promise.all(frames.map((frame) => this.send(frame, mayWait)));
-    return deliveries.find((delivery) => delivery !== 'ok') ?? 'ok';
   }
 
   /** The node seems to be back: retries at once. */
@@ -145,9 +146,10 @@ export class PeerLink {
     // The queue may have been dropped meanwhile, and its frames reported as lost.
     if (this.#queue[0] !== batch[0]) return true;
     this.#queue = this.#queue.slice(batch.length);
-    for (const { frame, done } of batch) {
+    for (const { frame, done, isLast } of batch) {
       this.#queueBytes -= frame.bytes.length + frameOverheadBytes;
-      done(statuses.get(frame.shard) ?? 'failed');
+      const status = statuses.get(frame.shard) ?? 'failed';
+      if (isLast || status !== 'ok') done(status);
     }
     return true;
   }

@@ -19,3 +19,8 @@ export interface RunningReplica {
   readonly state: ReplicaState;
   readonly actor: ActorRef<ReplicaMessage>;
 }
+
+export interface LiveReplica extends RunningReplica {
+  /** Stores the owner's next records without a turn of the actor. Undefined if the frames have to go through its mailbox. */
+  follow(frames: readonly ReplicaFrame[]): Promise<FrameStatus> | undefined;
+}

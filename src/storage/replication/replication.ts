@@ -7,7 +7,7 @@ import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
 import { isCaughtUp } from './machine/progress.ts';
 import { isInSync } from './machine/state.ts';
-import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
+import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
 import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
 import { shardProps } from './shard_actor.ts';
 
@@ -28,7 +28,7 @@ export class Replication {
   readonly #view: ClusterView;
   readonly #hosted: Shards;
   readonly #deps: Deps;
-  readonly #running = new Set<RunningReplica>();
+  readonly running: Map<number, LiveReplica> = new Map();
   readonly #inheritedEpochs = new Map<number, number>();
   readonly #peers = new Map<string, ReplicaPeer>();
   readonly #catchUps: Counter;
@@ -66,7 +66,7 @@ export class Replication {
     const actorDeps = {
       view,
       log: deps.log,
-      running: this.#running,
+      running: this.running,
       inheritedEpochs: this.#inheritedEpochs,
       peer: (node: string) => this.#peer(node),
       sentRecords,
@@ -109,7 +109,7 @@ export class Replication {
 
   /** Whether every actor has seen the current table, and no follower that it lists as in sync lacks anything. */
   get isInSyncSetAccurate(): boolean {
-    const current = [...this.#running].filter(({ state }) => state.cluster === this.#view.state);
+    const current = [...this.running.values()].filter(({ state }) => state.cluster === this.#view.state);
     const isAccurate = ({ state, follower }: Followed): boolean =>
       isCaughtUp(follower) || !isInSync(state, follower);
     return current.length === this.actors.size && this.#followed().every(isAccurate);
@@ -139,7 +139,7 @@ export class Replication {
 
   #followed(): Followed[] {
     const followed: Followed[] = [];
-    for (const { state, actor } of this.#running)
+    for (const { state, actor } of this.running.values())
       for (const follower of state.followers?.values() ?? []) followed.push({ state, actor, follower });
     return followed;
   }
@@ -152,7 +152,7 @@ export class Replication {
       const byNode = Map.groupBy(this.#followed(), ({ follower }) => follower.node);
       for (const [node, followed] of byNode) this.#peer(node).tick(followed);
       for (const [node, { link }] of this.#peers) {
-        if (byNode.has(node) || [...this.#running].some(({ state }) => state.fence?.nodes.has(node)))
+        if (byNode.has(node) || [...this.running.values()].some(({ state }) => state.fence?.nodes.has(node)))
           continue;
         link.close();
         this.#peers.delete(node);

@@ -35,7 +35,7 @@ import {
   StoreError,
 } from '../tsdb/index.ts';
 import { FrameReceiver } from './frame_receiver.ts';
-import { frameOf } from './frames.ts';
+import { type FrameStatus, frameOf, type ReplicaFrame } from './frames.ts';
 import {
   createState,
   type Effect,
@@ -47,7 +47,8 @@ import {
   type ReplicaState,
 } from './machine/state.ts';
 import { step } from './machine/step.ts';
-import type { ReplicaMessage, RunningReplica } from './replica_messages.ts';
+import type { Delivery } from './peer_link.ts';
+import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
 import type { ReplicaPeer } from './replica_peer.ts';
 import { FollowerSync } from './sync/follower_sync.ts';
 import type { Probe, ProbeResult } from './sync/probe.ts';
@@ -67,8 +68,8 @@ const independentOfDeletions: ReadonlySet<Operation['type']> = new Set([
 export interface ShardActorDeps {
   readonly view: ClusterView;
   readonly log: Logger;
-  /** Each actor is listed while it runs. */
-  readonly running: Set<RunningReplica>;
+  /** Each actor is listed by its shard while it runs. */
+  readonly running: Map<number, LiveReplica>;
   /** By shard: an epoch in which the worker or the actor may have proposed joins before it restarted. */
   readonly inheritedEpochs: Map<number, number>;
   readonly peer: (node: string) => ReplicaPeer;
@@ -77,7 +78,7 @@ export interface ShardActorDeps {
   readonly onAhead: (shard: number) => void;
 }
 
-class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
+class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
   state!: ReplicaState;
   readonly #store: ShardStore;
   readonly #deps: ShardActorDeps;
@@ -101,6 +102,10 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     return this.#context.self;
   }
 
+  get #isRunning(): boolean {
+    return this.#deps.running.get(this.#store.shard) === this;
+  }
+
   started(context: ActorContext<ReplicaMessage>): void {
     const { view, log, running } = this.#deps;
     this.#context = context;
@@ -113,14 +118,14 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       barrier: () => this.#store.barrier(),
       onAhead: () => this.#deps.onAhead(this.#store.shard),
     });
-    running.add(this);
+    running.set(this.#store.shard, this);
     this.#followCluster();
     this.#applyDeletions();
   }
 
   stopped(): void {
     const { shard, entry } = this.state;
-    this.#deps.running.delete(this);
+    if (this.#isRunning) this.#deps.running.delete(shard);
     this.#deps.inheritedEpochs.set(shard, entry.epoch);
     this.#dispatch({ type: 'stop' });
     this.#store.setReplicator(undefined);
@@ -138,6 +143,15 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     this.#applyDeletions();
     if (message.type !== 'event') this.#start(message);
     else if (message.event !== undefined) this.#dispatch(message.event);
+  }
+
+  follow(frames: readonly ReplicaFrame[]): Promise<FrameStatus> | undefined {
+    const { view } = this.#deps;
+    const isCurrent =
+      view.state === this.state.cluster &&
+      this.#held === undefined &&
+      this.#lastDeletion === view.deletions.last;
+    return isCurrent && this.#receiver.continues(frames) ? this.#receiver.take(frames) : undefined;
   }
 
   #applyDeletions(): void {
@@ -211,6 +225,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
           isRepeated,
           isRuleResult,
           mayBeLiveElsewhere: change.mayBeLiveElsewhere,
+          encoded: change.encoded,
           precondition: change.precondition,
           earlierTotals: change.earlierTotals,
           nowMs,
@@ -278,19 +293,24 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
 
   /** Resolves when a write may be acknowledged. The store calls it for each WAL record, so it must not throw. */
   readonly #write = (bytes?: Uint8Array, options?: ReplicateOptions): Promise<void> => {
-    if (!this.#deps.running.has(this))
-      return Promise.reject(notOwnerError(this.state.shard, this.#deps.view.self));
+    if (!this.#isRunning) return Promise.reject(notOwnerError(this.state.shard, this.#deps.view.self));
     const [id, write] = [++this.#lastWrite, Promise.withResolvers<void>()];
     this.#writes.set(id, write);
+    const record = bytes && { bytes, lastDeletion: this.#lastDeletion, ...options };
+    this.#dispatchNow({ type: 'write', id, record, hasBlock: this.#hasBlock });
+    return write.promise;
+  };
+
+  /** For the two events of every record, which would each cost a turn as messages. An error fails the actor. */
+  #dispatchNow(event: Event): void {
+    if (!this.#isRunning) return;
     try {
       this.#followCluster();
-      const record = bytes && { ...options, bytes, lastDeletion: this.#lastDeletion };
-      this.#dispatch({ type: 'write', id, record, hasBlock: this.#hasBlock });
+      this.#dispatch(event);
     } catch (error) {
       this.#later(Promise.reject(error));
     }
-    return write.promise;
-  };
+  }
 
   #dispatch(event: Event): void {
     const now = { monotonicMs: this.#context.clock.monotonicMs(), sequence: this.#store.lastSequence };
@@ -312,17 +332,16 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
       else write?.reject(notOwnerError(this.state.shard, this.#deps.view.self));
     } else if (effect.type === 'syncEnded')
       this.#deps.peer(effect.follower.node).endSync(effect.follower, effect.isDone);
+    else if (effect.type === 'send') this.#send(effect);
     else this.#later(this.#outcomeOf(effect));
   }
 
   async #outcomeOf(
-    effect: Exclude<Effect, { id: number } | { type: 'syncEnded' }>,
+    effect: Exclude<Effect, { id: number } | { type: 'syncEnded' | 'send' }>,
   ): Promise<Event | undefined> {
     const { peer } = this.#deps;
     const { shard } = this.state;
     switch (effect.type) {
-      case 'send':
-        return this.#send(effect);
       case 'sync':
         return this.#sync(effect);
       case 'propose':
@@ -330,7 +349,7 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
         return { ...effect, type: 'proposed' };
       case 'fenceProbe': {
         const probe = frameOf({ shard, epoch: effect.fence.epoch, stream: 0 }, 'begin');
-        return { ...effect, delivery: await peer(effect.node).link.send(probe) };
+        return { ...effect, delivery: await peer(effect.node).link.send([probe]) };
       }
       case 'after':
         await delay(this.#context.clock, effect.delayMs);
@@ -367,14 +386,31 @@ class ShardActor implements Behavior<ReplicaMessage>, RunningReplica {
     return { type: 'failed', follower, stream };
   }
 
-  async #send({ records, isFirst, ...sent }: Extract<Effect, { type: 'send' }>): Promise<Event> {
-    const { follower } = sent;
-    const frames = (this.#syncs.get(follower) as FollowerSync).framesOf(records, isFirst);
+  #send({
+    records,
+    isFirst,
+    follower,
+    stream,
+    throughWrite,
+    throughSequence,
+  }: Extract<Effect, { type: 'send' }>): void {
     // A follower can join only while nothing is in flight, so its records are not held for batching.
     const mayWait = !isFirst && records[0]?.mayWait === true && isInSync(this.state, follower);
     this.#deps.sentRecords.inc(records.length);
-    const delivery = await this.#deps.peer(follower.node).link.sendAll(frames, mayWait);
-    return delivery === 'ok' ? { ...sent, type: 'stored' } : { ...sent, type: 'failed' };
+    const onDelivery = (delivery: Delivery): void =>
+      this.#dispatchNow({
+        type: delivery === 'ok' ? 'stored' : 'failed',
+        follower,
+        stream,
+        throughWrite,
+        throughSequence,
+      });
+    try {
+      const frames = (this.#syncs.get(follower) as FollowerSync).framesOf(records, isFirst);
+      void this.#deps.peer(follower.node).link.send(frames, mayWait).then(onDelivery);
+    } catch (error) {
+      this.#later(Promise.reject(error));
+    }
   }
 
   async #addBlock(copy: BlockCopy): Promise<void> {

@@ -9,6 +9,7 @@ import {
 } from '../../lib/rpc/index.ts';
 import { type Tracer, traced } from '../../lib/tracing/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
+import { AppendRequests, type RequestTerms } from './append_requests.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { actorErrorCodes } from './errors.ts';
 import type { WorkerConnections } from './worker_connections.ts';
@@ -31,6 +32,7 @@ export class PeerChannel {
   readonly #view: ClusterView;
   readonly #connections: WorkerConnections;
   readonly #tracer: Tracer;
+  readonly #appends = new AppendRequests();
 
   constructor(view: ClusterView, connections: WorkerConnections, tracer: Tracer) {
     this.#view = view;
@@ -38,13 +40,21 @@ export class PeerChannel {
     this.#tracer = tracer;
   }
 
-  /** Appends at the shard's owner. The batch is copied before this returns. After a rejection it may still be stored. */
-  async append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
+  /** Appends at the shard's owner. The batch is copied before this returns. May throw; after a rejection the batch may still be stored. */
+  append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
     const { shard } = write;
     if (owner === '') throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no owner yet`);
-    const request = this.#storeRequest(requestKinds.append, [shard], encodeShardBatch(write), true);
-    const [outcome = new Uint8Array()] = await this.#connections.to(owner, shard).request(request);
-    return decodeOutcome(outcome);
+    const client = this.#connections.to(owner, shard);
+    if (this.#view.format !== '0.5') return this.#appends.add(client, write, this.#terms());
+    return client
+      .request({
+        ...this.#terms(),
+        kind: requestKinds.append,
+        shards: [shard],
+        payload: encodeShardBatch(write),
+        isUrgent: true,
+      })
+      .then(([outcome = new Uint8Array()]) => decodeOutcome(outcome));
   }
 
   /**
@@ -60,8 +70,14 @@ export class PeerChannel {
     const byWorker = Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard));
     const responses = Array.from(byWorker, ([client, group]) => {
       const shards = [...new Set(group.map(({ shard }) => shard))];
-      const request = this.#storeRequest(requestKinds.replicate, shards, encode(group), !isBulk);
-      return client.request({ ...request, ...overrides });
+      return client.request({
+        ...this.#terms(),
+        kind: requestKinds.replicate,
+        shards,
+        payload: encode(group),
+        isUrgent: !isBulk,
+        ...overrides,
+      });
     });
     return (await Promise.all(responses)).flat();
   }
@@ -121,14 +137,9 @@ export class PeerChannel {
     return (await Promise.all(responses)).flat();
   }
 
-  /** Builds a request with the fields that the receiver's quorum fence needs. */
-  #storeRequest(
-    kind: string,
-    shards: readonly number[],
-    payload: Uint8Array,
-    isUrgent: boolean,
-  ): ChannelRequest {
+  /** What the receiver's quorum fence needs. */
+  #terms(): RequestTerms {
     const { hasQuorum, isProvisional, splits } = this.#view;
-    return { kind, shards, payload, deadlineMs: storeDeadlineMs, isUrgent, hasQuorum, isProvisional, splits };
+    return { deadlineMs: storeDeadlineMs, hasQuorum, isProvisional, splits };
   }
 }

@@ -40,6 +40,7 @@ export type ShardMessage =
       readonly isRepeated?: boolean;
       readonly isRuleResult?: boolean;
       readonly mayBeLiveElsewhere?: AppendOptions['mayBeLiveElsewhere'];
+      readonly encoded?: AppendOptions['encoded'];
       readonly precondition?: AppendOptions['precondition'];
       readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
       readonly replyTo: ReplyTo<AppendOutcome>;

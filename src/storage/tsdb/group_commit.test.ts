@@ -60,6 +60,31 @@ test('appends that may wait go with the next write that does not, or a quarter o
   assert.equal(clock.pending, 0);
 });
 
+test("an owner's record shares a write that begins while its followers store it, and is never acknowledged unwritten", async () => {
+  const disk = new MemoryDisk();
+  const directory = await openStoreDirectory('', storeOptions({ openEngine: disk.openEngine }));
+  const [owned, other] = [await directory.openShard(1), await directory.openShard(2)];
+  await other.append(batchOf([up, 0, 1]), now);
+  let followers = Promise.withResolvers<void>();
+  owned.setReplicator(() => followers.promise);
+  const writes = () => disk.writes.splice(0).map(({ operations }) => operations.length);
+  writes();
+  const first = owned.append(batchOf([up, 1000, 1]), now);
+  await new Promise(setImmediate);
+  await other.append(batchOf([up, 1000, 1]), now);
+  followers.resolve();
+  await first;
+  assert.deepEqual(writes(), [2]);
+  await owned.append(batchOf([up, 2000, 1]), now);
+  assert.deepEqual(writes(), [1]);
+  followers = Promise.withResolvers<void>();
+  const refused = owned.append(batchOf([up, 3000, 1]), now);
+  followers.reject(new Error('no longer the owner'));
+  await assert.rejects(refused, /no longer the owner/);
+  assert.deepEqual(writes(), [1]);
+  await directory.close();
+});
+
 test('always: what was acknowledged survives a power cut', async () => {
   const disk = new MemoryDisk();
   const options = storeOptions({ openEngine: disk.openEngine, fsync: 'always' });

@@ -1,5 +1,5 @@
 /**
- * Group commit: everything that a store's shards log within one tick, and while the previous write is under way,
+ * Group commit: everything that a store's shards log within one turn of the event loop, and while the previous write is under way,
  * goes to the engine as one batch. Writes are strictly one after another, in the order they were asked for.
  *
  * When a write fails, what is in memory and what is on disk differ. The store then takes nothing, tells everybody who
@@ -9,6 +9,7 @@
  */
 import {
   type Clock,
+  endOfTurn,
   errorText,
   type Logger,
   type TimedWrites,
@@ -50,6 +51,8 @@ export interface WriteOptions {
 }
 
 interface Pending {
+  /** Counts the store's writes. */
+  readonly number: number;
   readonly work: Work;
   readonly resolve: () => void;
   readonly reject: (error: StoreError) => void;
@@ -82,9 +85,12 @@ export class GroupCommit implements TimedWrites {
   lowSpaceReason: string | undefined;
   readonly #deps: GroupCommitDeps;
   #queue: Pending[] = [];
+  #lastNumber = 0;
+  /** Writes with a higher number may wait. */
+  #dueNumber = 0;
   #pendingBytes = 0;
   #running: Promise<void> | undefined;
-  /** Set while all that is queued may wait. */
+  /** Set while the last writes of the queue may wait. */
   #timeouts: Timer | undefined;
   /** Completed work that may not be on disk yet; not tracked under the policy `os`. */
   #unsynced: Work[] = [];
@@ -144,6 +150,18 @@ export class GroupCommit implements TimedWrites {
     return this.#enqueue({ kind: 'operations', operations, sync }, mayWait, isKept);
   }
 
+  /** Each write then takes long, and should begin at once. */
+  get syncsEveryWrite(): boolean {
+    return this.#deps.fsync === 'always';
+  }
+
+  /** The writes that are queued now stop waiting once `event` has settled. */
+  hurryAfter(event: Promise<void> = Promise.resolve()): void {
+    const number = this.#lastNumber;
+    const hurry = (): void => this.#beginThrough(number);
+    event.then(hurry, hurry);
+  }
+
   probe(): void {
     // A failure is handled and logged by the recovery path.
     if (this.#queue.length === 0) this.write([syncMarker], { sync: this.#deps.fsync !== 'os' }).catch(noop);
@@ -192,7 +210,7 @@ export class GroupCommit implements TimedWrites {
     const error = this.#trouble?.error;
     if (error !== undefined && !isKept) return Promise.reject(error);
     return new Promise((resolve, reject) => {
-      this.#queue.push({ work, resolve, reject });
+      this.#queue.push({ number: ++this.#lastNumber, work, resolve, reject });
       this.#pendingBytes += workBytes(work);
       if (error !== undefined) reject(error);
       else if (mayWait) this.#timeouts ??= this.#deps.clock.after(waitMaxMs, () => this.#begin());
@@ -203,14 +221,24 @@ export class GroupCommit implements TimedWrites {
   #begin(): void {
     this.#timeouts?.cancel();
     this.#timeouts = undefined;
-    this.#running ??= this.#run();
+    this.#beginThrough(this.#lastNumber);
+  }
+
+  #beginThrough(number: number): void {
+    this.#dueNumber = Math.max(this.#dueNumber, number);
+    if (this.#isDue) this.#running ??= this.#run();
+  }
+
+  get #isDue(): boolean {
+    return (this.#queue[0]?.number ?? Infinity) <= this.#dueNumber && this.#trouble === undefined;
   }
 
   async #run(): Promise<void> {
-    // Lets the rest of this tick's appends join before the first write.
-    await Promise.resolve();
     try {
-      while (this.#queue.length > 0 && this.#trouble === undefined) await this.#runGroup(this.#nextGroup());
+      while (this.#isDue) {
+        await endOfTurn(this.#deps.clock);
+        if (this.#isDue) await this.#runGroup(this.#nextGroup());
+      }
     } finally {
       this.#running = undefined;
     }
@@ -327,7 +355,7 @@ export class GroupCommit implements TimedWrites {
     const { clock, log, metrics, path } = this.#deps;
     const error = failure(cause);
     for (const { reject } of this.#queue) reject(error);
-    const lost = this.#unsynced.map((work): Pending => ({ work, resolve: noop, reject: noop }));
+    const lost = this.#unsynced.map((work): Pending => ({ number: 0, work, resolve: noop, reject: noop }));
     this.#pendingBytes += bytesOf(this.#unsynced);
     this.#queue = [...lost, ...this.#queue];
     this.#unsynced = [];

@@ -5,7 +5,14 @@
  * Urgent and small messages are sent whole and in order. The others are cut into chunks and take turns, and only
  * while less than a window is unacknowledged, so an urgent message never waits behind more than that window.
  */
-import { ByteReader, ByteWriter, type CodedError, errorText, freeBuffer } from '../../base/index.ts';
+import {
+  ByteReader,
+  ByteWriter,
+  type CodedError,
+  errorText,
+  freeBuffer,
+  pooledCopy,
+} from '../../base/index.ts';
 import { ClusterFormatError } from '../errors.ts';
 import type { Pipe } from './pipe.ts';
 
@@ -161,7 +168,7 @@ export class Framer {
   #sendPacket(): void {
     const { bytes, length } = this.#packet;
     const isKept = bytes.length <= keptBytesMax;
-    const packet = isKept ? this.#packet.finish() : bytes.subarray(0, length);
+    const packet = isKept ? pooledCopy(this.#packet) : bytes.subarray(0, length);
     if (isKept) this.#packet.reset();
     else this.#packet = new ByteWriter();
     this.#unacknowledgedBytes += packet.length;

@@ -14,7 +14,9 @@ export const messageTypes = {
 
 /** The kinds of requests that the transport's own layers know. Other modules define theirs. */
 export const requestKinds = {
-  /** To a worker: a batch for the owner of its shard. */
+  /** To a worker: batches for the shards that it owns. Requires cluster version 0.6. */
+  appends: 'appends',
+  /** One such batch, to and from release 0.5.0. */
   append: 'append',
   /** To a worker: WAL records and blocks for replicas. */
   replicate: 'replicate',

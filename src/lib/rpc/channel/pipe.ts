@@ -64,7 +64,7 @@ export class TransportPipe implements Pipe {
 export function portPipe(port: MessagePort): TransportPipe {
   const pipe = new TransportPipe({
     send: (packet) => {
-      // A packet from a socket shares its buffer with others.
+      // A small packet shares its buffer with others.
       const own = packet.length === packet.buffer.byteLength ? packet : new Uint8Array(packet);
       port.postMessage(own, [own.buffer as ArrayBuffer]);
     },

@@ -1,5 +1,6 @@
-/** The payload and the response of an `append` request. */
-import { ByteFormatError, ByteReader, ByteWriter, CodedError } from '../../base/index.ts';
+/** The payload and the response of an `appends` request. See docs/formats/channel.md. */
+import { ByteFormatError, ByteReader, ByteWriter, CodedError, pooledCopy } from '../../base/index.ts';
+import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 
 /** A batch for one shard from another thread or node. */
 export interface ShardBatch {
@@ -20,81 +21,170 @@ const bypassFlag = 1;
 const promiseFlag = 2;
 const deletionFlag = 4;
 
-/** Reused, because allocating costs more than encoding. */
-const shared = new ByteWriter(1 << 14);
+/** Writers are reused, because allocating costs more than encoding. */
+const spareWriters: ByteWriter[] = [];
+const spareWritersMax = 32;
+const spareBytesMax = 128 << 10;
 
-/** Valid until the next message is encoded. */
-export function encodeShardBatch(one: ShardBatch): Uint8Array<ArrayBuffer> {
-  const writer = shared;
-  writer.reset();
-  writer.u8(
+export class ShardBatchesWriter {
+  readonly shards: number[] = [];
+  readonly #writer = spareWriters.pop() ?? new ByteWriter(1 << 12);
+
+  get length(): number {
+    return this.#writer.length;
+  }
+
+  add(one: ShardBatch): void {
+    this.shards.push(one.shard);
+    writeBatchHeader(this.#writer, one);
+    this.#writer.block(one.batch);
+  }
+
+  /** Call this last. The payload is valid until another writer is created. */
+  finish(): Uint8Array {
+    const { bytes, length } = this.#writer;
+    this.#writer.reset();
+    if (spareWriters.length < spareWritersMax && bytes.length <= spareBytesMax)
+      spareWriters.push(this.#writer);
+    return bytes.subarray(0, length);
+  }
+}
+
+/** The batches share the payload's memory. Throws CodedError. */
+export function decodeShardBatches(payload: Uint8Array): ShardBatch[] {
+  return decoded(payload, (reader) => {
+    const batches: ShardBatch[] = [];
+    const readBatch = (): Uint8Array => reader.block();
+    while (reader.remaining > 0) batches.push(readShardBatch(reader, readBatch));
+    return batches;
+  });
+}
+
+export function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
+  into.u8(
     (one.bypassOutOfOrder ? bypassFlag : 0) |
       (one.isPromised ? promiseFlag : 0) |
       (one.lastDeletion ? deletionFlag : 0),
   );
-  writer.varint(one.shard);
-  writer.varint(one.epoch);
-  writer.varint(one.placedSince);
-  if (one.lastDeletion) writer.varint(one.lastDeletion);
-  writer.raw(one.batch);
-  return writer.bytes.subarray(0, writer.length);
+  into.varint(one.shard);
+  into.varint(one.epoch);
+  into.varint(one.placedSince);
+  if (one.lastDeletion) into.varint(one.lastDeletion);
 }
 
-/** The batch shares the payload's memory. Throws CodedError for what encodeShardBatch did not write. */
-export function decodeShardBatch(payload: Uint8Array): ShardBatch {
-  return decoded(payload, (reader) => {
-    const flags = reader.u8();
-    const [shard, epoch, placedSince] = [reader.varint(), reader.varint(), reader.varint()];
-    return {
-      shard,
-      epoch,
-      placedSince,
-      bypassOutOfOrder: (flags & bypassFlag) !== 0,
-      isPromised: (flags & promiseFlag) !== 0,
-      ...((flags & deletionFlag) !== 0 && { lastDeletion: reader.varint() }),
-      batch: reader.raw(reader.remaining),
-    };
-  });
+export function readShardBatch(reader: ByteReader, readBatch: () => Uint8Array): ShardBatch {
+  const flags = reader.u8();
+  return {
+    shard: reader.varint(),
+    epoch: reader.varint(),
+    placedSince: reader.varint(),
+    bypassOutOfOrder: (flags & bypassFlag) !== 0,
+    isPromised: (flags & promiseFlag) !== 0,
+    lastDeletion: (flags & deletionFlag) === 0 ? undefined : reader.varint(),
+    batch: readBatch(),
+  };
 }
-
-const counts = [
-  'appended',
-  'duplicates',
-  'outOfOrder',
-  'tooOld',
-  'tooFarInFuture',
-  'conflicts',
-  'limited',
-  'exemplarsRefused',
-  'exemplarsOutOfOrder',
-] as const;
 
 /** The store's `AppendOutcome`. */
-type AppendOutcome = Record<(typeof counts)[number], number> & { firstError?: string; verdicts?: Uint8Array };
-
-export function encodeOutcome(outcome: AppendOutcome): Uint8Array<ArrayBuffer> {
-  const writer = shared;
-  writer.reset();
-  for (const count of counts) writer.varint(outcome[count]);
-  writer.text(outcome.firstError ?? '');
-  // The node that responds to a client needs them to tell which samples were refused.
-  if (outcome.verdicts !== undefined) writer.raw(outcome.verdicts);
-  return writer.finish();
+export interface AppendOutcome {
+  appended: number;
+  duplicates: number;
+  outOfOrder: number;
+  tooOld: number;
+  tooFarInFuture: number;
+  conflicts: number;
+  limited: number;
+  exemplarsRefused: number;
+  exemplarsOutOfOrder: number;
+  firstError?: string;
+  /** The node that responds to a client needs them to tell which samples were refused. */
+  verdicts?: Uint8Array;
 }
 
-/** Throws CodedError for what encodeOutcome did not write. */
-export function decodeOutcome(payload: Uint8Array): AppendOutcome {
-  return decoded(payload, (reader) => {
-    const outcome = {} as AppendOutcome;
-    for (const count of counts) outcome[count] = reader.varint();
-    const firstError = reader.text();
-    if (firstError !== '') outcome.firstError = firstError;
-    if (reader.remaining > 0) outcome.verdicts = Uint8Array.from(reader.raw(reader.remaining));
-    return outcome;
-  });
+const resultKinds = { skipped: 0, outcome: 1, failure: 2 } as const;
+const resultsWriter = new ByteWriter();
+
+/** One result for each batch of the request. The value is undefined for a batch of another worker. */
+export function encodeAppendResults(
+  results: readonly PromiseSettledResult<AppendOutcome | undefined>[],
+): Uint8Array {
+  const into = resultsWriter;
+  into.reset();
+  for (const result of results) {
+    if (result.status === 'rejected') {
+      const { code, message } = codedError(result.reason);
+      into.u8(resultKinds.failure);
+      into.text(code);
+      into.text(message);
+    } else if (result.value === undefined) into.u8(resultKinds.skipped);
+    else {
+      const { verdicts } = result.value;
+      into.u8(resultKinds.outcome);
+      writeOutcome(into, result.value);
+      if (verdicts === undefined) into.varint(0);
+      else into.block(verdicts);
+    }
+  }
+  return pooledCopy(into);
 }
 
-function decoded<T>(payload: Uint8Array, read: (reader: ByteReader) => T): T {
+/** Joins the responses of all workers to a request of `count` batches. Throws CodedError. */
+export function decodeAppendResults(
+  responses: readonly Uint8Array[],
+  count: number,
+): (AppendOutcome | CodedError)[] {
+  const results = new Array<AppendOutcome | CodedError | undefined>(count).fill(undefined);
+  for (const response of responses) {
+    decoded(response, (reader) => {
+      const readLength = (): number => reader.varint();
+      for (let part = 0; part < count; part++) {
+        const kind = reader.u8();
+        if (kind === resultKinds.outcome) results[part] = readOutcome(reader, readLength);
+        else if (kind === resultKinds.failure)
+          results[part] = new TransportError(reader.text(), reader.text());
+        else if (kind !== resultKinds.skipped) throw new ByteFormatError(`unknown kind of result ${kind}`);
+      }
+    });
+  }
+  return results.map(
+    (result) => result ?? new TransportError(transportErrorCodes.unavailable, 'no worker took the batch'),
+  );
+}
+
+/** Writes all but the verdicts. */
+export function writeOutcome(into: ByteWriter, outcome: AppendOutcome): void {
+  into.varint(outcome.appended);
+  into.varint(outcome.duplicates);
+  into.varint(outcome.outOfOrder);
+  into.varint(outcome.tooOld);
+  into.varint(outcome.tooFarInFuture);
+  into.varint(outcome.conflicts);
+  into.varint(outcome.limited);
+  into.varint(outcome.exemplarsRefused);
+  into.varint(outcome.exemplarsOutOfOrder);
+  into.text(outcome.firstError ?? '');
+}
+
+export function readOutcome(reader: ByteReader, readVerdictCount: () => number): AppendOutcome {
+  const outcome: AppendOutcome = {
+    appended: reader.varint(),
+    duplicates: reader.varint(),
+    outOfOrder: reader.varint(),
+    tooOld: reader.varint(),
+    tooFarInFuture: reader.varint(),
+    conflicts: reader.varint(),
+    limited: reader.varint(),
+    exemplarsRefused: reader.varint(),
+    exemplarsOutOfOrder: reader.varint(),
+  };
+  const firstError = reader.text();
+  if (firstError !== '') outcome.firstError = firstError;
+  const verdicts = readVerdictCount();
+  if (verdicts > 0) outcome.verdicts = reader.raw(verdicts).slice();
+  return outcome;
+}
+
+export function decoded<T>(payload: Uint8Array, read: (reader: ByteReader) => T): T {
   try {
     return read(new ByteReader(payload));
   } catch (cause) {

@@ -1,28 +1,59 @@
 /** The two ends of a gRPC stream of `ChannelService`, as pipes. */
-import type { Message } from '@bufbuild/protobuf';
-import type { Client, ClientDuplexStream, Metadata, ServerDuplexStream } from '@grpc/grpc-js';
-import { ChannelService, type Packet } from '../../../../proto/gen/torchring/v1/channel_pb.ts';
-import type { CodedError } from '../../base/index.ts';
+import type {
+  Client,
+  ClientDuplexStream,
+  Metadata,
+  MethodDefinition,
+  ServerDuplexStream,
+} from '@grpc/grpc-js';
+import { ChannelService } from '../../../../proto/gen/torchring/v1/channel_pb.ts';
+import { ByteFormatError, ByteReader, ByteWriter, type CodedError } from '../../base/index.ts';
 import { closedError, type Pipe, TransportPipe } from '../channel/pipe.ts';
-import { type GrpcMethod, grpcMethod } from './grpc_service.ts';
+import { pathOf } from './grpc_service.ts';
 import { toServiceError } from './status.ts';
 
-export type ClientStream = ClientDuplexStream<Message, Message>;
-export type ServerStream = ServerDuplexStream<Message, Message>;
+export type ClientStream = ClientDuplexStream<Uint8Array, Uint8Array>;
+export type ServerStream = ServerDuplexStream<Uint8Array, Uint8Array>;
 
 /** On the cluster port, this header has the stream relayed to the worker that has the shard. */
 export const shardHeader = 'torchring-shard';
 
-export const channelMethod: GrpcMethod = grpcMethod(ChannelService.method.open);
+/** Field 1, with a length. */
+const framesTag = 0x0a;
+const packetHeader = new ByteWriter();
 
-export const openStream = (client: Client, method: GrpcMethod, metadata: Metadata): ClientStream =>
-  client.makeBidiStreamRequest(method.path, method.serializeRequest, method.deserializeResponse, metadata);
+/** `Packet` has one field. The generic codec would allocate several buffers for each. */
+function encodePacket(frames: Uint8Array): Buffer {
+  packetHeader.reset();
+  packetHeader.u8(framesTag);
+  packetHeader.varint(frames.length);
+  return Buffer.concat([packetHeader.bytes.subarray(0, packetHeader.length), frames]);
+}
+
+function decodePacket(packet: Buffer): Uint8Array {
+  const reader = new ByteReader(packet);
+  if (reader.remaining === 0) return reader.bytes;
+  if (reader.u8() !== framesTag) throw new ByteFormatError('the packet does not begin with its frames');
+  return reader.block();
+}
+
+export const channelMethod: MethodDefinition<Uint8Array, Uint8Array> = {
+  path: pathOf(ChannelService.method.open),
+  requestStream: true,
+  responseStream: true,
+  requestSerialize: encodePacket,
+  requestDeserialize: decodePacket,
+  responseSerialize: encodePacket,
+  responseDeserialize: decodePacket,
+};
+
+export const openStream = (client: Client, metadata: Metadata): ClientStream =>
+  client.makeBidiStreamRequest(channelMethod.path, encodePacket, decodePacket, metadata);
 
 function streamPipe(stream: ClientStream | ServerStream, close: (error: CodedError) => void): TransportPipe {
-  const send = (frames: Uint8Array): boolean =>
-    stream.write({ $typeName: 'torchring.v1.Packet', frames } as Packet);
+  const send = (frames: Uint8Array): boolean => stream.write(frames);
   const pipe = new TransportPipe({ send, close });
-  stream.on('data', ({ frames }: Packet) => pipe.received(frames));
+  stream.on('data', (frames: Uint8Array) => pipe.received(frames));
   // A stream that fails emits its error first.
   stream.on('end', () => pipe.lost(closedError('the peer closed the stream')));
   return pipe;

@@ -12,7 +12,7 @@ import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
-import { type ClientStream, channelMethod, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
+import { type ClientStream, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
 import { grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
 import { fromServiceError } from './status.ts';
@@ -159,7 +159,7 @@ export class ClientPool {
     this.#followClusterId();
     const metadata = this.#metadata.clone();
     for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
-    const stream = openStream(this.#channel(address), channelMethod, metadata);
+    const stream = openStream(this.#channel(address), metadata);
     this.#begun(address, stream);
     this.#streams.add(stream);
     return stream;

@@ -75,7 +75,7 @@ const deserializer =
   (bytes: Buffer): Message =>
     fromBinary(schema, bytes);
 
-const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
+export const pathOf = (method: DescMethod): string => `/${method.parent.typeName}/${method.name}`;
 
 /** The client's side of one method. */
 export function grpcMethod(method: DescMethod): GrpcMethod {

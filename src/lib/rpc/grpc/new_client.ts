@@ -19,6 +19,7 @@ export function newClient(
     'grpc.max_reconnect_backoff_ms': reconnectBackoffMaxMs,
     // Proxy variables are meant for outgoing HTTP requests, not for traffic within the cluster.
     'grpc.enable_http_proxy': 0,
+    'grpc.enable_channelz': 0,
     'grpc.service_config_disable_resolution': 1,
     // Clients must not share connections: each node of a test process stands alone.
     'grpc.use_local_subchannel_pool': 1,

@@ -11,7 +11,6 @@ import {
   setLogVerbosity,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { ChannelService } from '../../../../proto/gen/torchring/v1/channel_pb.ts';
 import type { Clock, Logger } from '../../base/index.ts';
 import { wildcardHost } from '../address.ts';
 import type { Pipe } from '../channel/pipe.ts';
@@ -19,7 +18,7 @@ import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, clusterIdHeader, fromHeader, refusalOf, secretProof } from '../identity.ts';
 import { flowWindowBytes, messageBytesMax } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
-import { type ServerStream, serverPipe, shardHeader } from './channel_pipes.ts';
+import { channelMethod, type ServerStream, serverPipe, shardHeader } from './channel_pipes.ts';
 import { type CallContext, grpcServiceDefinition, type NodeHandlers } from './grpc_service.ts';
 import { refusedStatus } from './status.ts';
 import { callsHeader } from './streamed_calls.ts';
@@ -59,9 +58,13 @@ export class RpcServer {
     this.#server = new Server({
       'grpc.max_receive_message_length': messageBytesMax,
       'grpc.max_send_message_length': messageBytesMax,
+      'grpc.enable_channelz': 0,
       ...options.grpcOptions,
     });
-    this.addService(ChannelService, { open: this.streaming((stream, caller) => this.#open(stream, caller)) });
+    this.#server.addService(
+      { open: channelMethod },
+      { open: this.streaming((stream, caller) => this.#open(stream, caller)) },
+    );
   }
 
   /** Binds and serves; returns the port. Rejects when the address can't be bound. */

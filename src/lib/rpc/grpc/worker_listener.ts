@@ -10,7 +10,7 @@ import { TransportError, transportErrorCodes } from '../errors.ts';
 import { clusterIdMismatch, identityHeaders } from '../identity.ts';
 import { connectMsMin } from '../limits.ts';
 import type { ListenerDeps, ListenerOptions, WorkerListener } from '../listener_types.ts';
-import { channelMethod, clientPipe, openStream } from './channel_pipes.ts';
+import { clientPipe, openStream } from './channel_pipes.ts';
 import type { CallContext } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
 import { RpcServer } from './server.ts';
@@ -58,7 +58,7 @@ function dial(
   const address = formatHostPort(target);
   const client = newClient(address, credentials.client, credentials.serverName);
   const metadata = Metadata.fromHttp2Headers(identityHeaders(identity, clusterId()));
-  const stream = openStream(client, channelMethod, metadata);
+  const stream = openStream(client, metadata);
   return new Promise((resolve, reject) => {
     const timer = clock.after(connectMsMin, () => {
       reject(closedError(`call to ${address}: connection timed out`));

@@ -82,7 +82,7 @@ function onWrite(state: ReplicaState, { id, record, hasBlock }: EventOf<'write'>
   const write = { id, sinceMs: now.monotonicMs, waitsFor: fence === undefined ? 1 : 2 };
   fence?.writes.push(write);
   if (record !== undefined && followers !== undefined) {
-    const queued = { ...record, sequence: now.sequence, write: id };
+    const queued = { sequence: now.sequence, write: id, ...record };
     for (const follower of followers.values()) {
       const { progress } = follower;
       if (

@@ -12,7 +12,7 @@ import {
   type TimeRange,
   writeStampVector,
 } from '../../tsdb/index.ts';
-import { type FrameKind, type FrameTarget, frameOf, type ReplicaFrame } from '../frames.ts';
+import type { FrameKind, FrameTarget, ReplicaFrame } from '../frames.ts';
 
 export interface StreamOptions extends FrameTarget {
   /** The stamps that the receiver has reported. */
@@ -101,14 +101,15 @@ export class OutboundStream {
     this.#records.follow();
   }
 
-  #add(kind: FrameKind, bytes?: Uint8Array, lastDeletion = 0, stamp?: Stamp, dataEpoch = 0): void {
+  #add(kind: FrameKind, bytes: Uint8Array, lastDeletion = 0, stamp?: Stamp, dataEpoch = 0): void {
     const place = {
       index: this.#index++,
       stamp: stamp ?? this.options.ownStamp?.(),
       isStamped: stamp !== undefined,
     };
-    this.#frames.push({ ...frameOf(this.options, kind, bytes, lastDeletion), dataEpoch, place });
-    this.bytes += bytes?.length ?? 0;
+    const { shard, epoch, stream } = this.options;
+    this.#frames.push({ shard, epoch, stream, kind, dataEpoch, lastDeletion, place, bytes });
+    this.bytes += bytes.length;
   }
 }
 

@@ -18,6 +18,7 @@ export type Peer = (frames: readonly ReplicaFrame[], payload: Uint8Array) => Pro
 /** For a fake store, which has nothing to sync. */
 export const syncWithoutData: object = {
   barrier: () => Promise.resolve(),
+  follow: () => undefined,
   syncTarget: {
     startStamping: () => {},
     endWriter: () => {},

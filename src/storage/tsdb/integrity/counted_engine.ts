@@ -14,6 +14,8 @@ import { storeKey } from '../wal/keys.ts';
 import type { DatabaseFiles } from './store_files.ts';
 
 const slots: KeyRange = { from: storeKey('W'), to: storeKey('X') };
+/** Passing a new small array to native code costs an allocation. */
+const slotKeys: Uint8Array[] = [];
 
 export class CountedEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
@@ -77,7 +79,8 @@ export class CountedEngine implements StoreEngine {
   write(operations: readonly KeyOperation[], sync: boolean): Promise<void> {
     return this.#change(() =>
       this.#counter.commit((slot, value) => {
-        const key = Uint8Array.of(...slots.from, slot >> 8, slot);
+        const key = slotKeys[slot] ?? Uint8Array.of(...slots.from, slot >> 8, slot);
+        slotKeys[slot] = key;
         return this.#engine.write([...operations, { type: 'put', key, value }], sync);
       }),
     );

@@ -12,6 +12,7 @@ import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
+import type { EncodedColumns } from '../wal/record.ts';
 import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';
 import type { DeletedRange } from './maintenance/deletions.ts';
 import type { ShardBucket } from './maintenance/shard_bucket.ts';
@@ -20,6 +21,7 @@ import type { SeriesReads } from './read/series_reads.ts';
 import type { LabelSource } from './read/shard_labels.ts';
 import type { SelectOptions } from './read/shard_queries.ts';
 import type { ShardSlicer } from './read/shard_slices.ts';
+import type { ReplicaBatch } from './replica/replica_batches.ts';
 import type { Replicate } from './replica/replicate.ts';
 import type { ShardScan } from './replica/shard_scan.ts';
 import type { SyncSource } from './replica/sync_source.ts';
@@ -62,6 +64,8 @@ export interface AppendOptions {
   readonly precondition?: (() => void) | undefined;
   /** Runs in the same step, once the samples are in the head. */
   readonly onAdmitted?: ((outcome: AppendOutcome) => void) | undefined;
+  /** The batch's times and values as they arrived. They are logged as they are if every sample is new. */
+  readonly encoded?: EncodedColumns | undefined;
   /** For a batch from the owner. Without it, this replica is the writer. */
   readonly origin?: ForeignOrigin | undefined;
   /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */
@@ -111,6 +115,7 @@ export interface ShardStats {
 export type ShardReader = Omit<
   ShardStore,
   | 'append'
+  | 'follow'
   | 'setReplicator'
   | 'barrier'
   | 'syncTarget'
@@ -146,6 +151,11 @@ export interface ShardStore {
    * `store_failed`, `store_closed`.
    */
   append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome>;
+  /**
+   * Stores a plain record of the owner before it returns, and resolves when that is in the WAL. Throws StoreError. Undefined,
+   * without any change, if the record has to go through `append`.
+   */
+  follow(record: ReplicaBatch, origin: ForeignOrigin, nowMs: number): Promise<unknown> | undefined;
   /**
    * From now on `replicate` gets a copy of each sample record, in WAL order and in the format of
    * docs/formats/wal-frame.md without its frame, and `append` waits for its result. Samples that a batch repeats are

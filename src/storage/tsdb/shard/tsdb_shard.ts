@@ -5,7 +5,7 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { delay, type Pace } from '../../../lib/base/index.ts';
+import { delay, type Pace, pooledCopy } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
 import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
@@ -13,9 +13,10 @@ import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import { splitError } from '../errors.ts';
+import { StoreError, splitError, storeErrorCodes } from '../errors.ts';
 import { encodeSamples } from '../wal/record.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
+import type { ForeignOrigin } from '../wal/stamp_log.ts';
 import { Changes } from './changes.ts';
 import {
   assertRoomForTombstones,
@@ -31,7 +32,7 @@ import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './
 import { ShardSlicer } from './read/shard_slices.ts';
 import { statsOfShard } from './read/shard_stats.ts';
 import { receiveBlock } from './replica/received_blocks.ts';
-import { copyOf } from './replica/replica_records.ts';
+import type { ReplicaBatch } from './replica/replica_batches.ts';
 import type { Replicate } from './replica/replicate.ts';
 import { ShardScan } from './replica/shard_scan.ts';
 import { SyncSource } from './replica/sync_source.ts';
@@ -42,12 +43,12 @@ import type { ShardDeps } from './shard_deps.ts';
 import { ShardHead } from './shard_head.ts';
 import type { AppendOptions, BlockOptions, ExemplarSeries, ShardStats, ShardStore } from './shard_store.ts';
 import { ShardTime } from './shard_time.ts';
-import { assertEpoch, oldestOf } from './write/admission.ts';
+import { type AdmitPlace, assertEpoch, oldestOf } from './write/admission.ts';
 import { hasDeltas, withTotals } from './write/delta_totals.ts';
 import { acceptFlushedRetry } from './write/flushed_retries.ts';
 import { type ShardObserver, withNotes } from './write/observer.ts';
 import { ShardWriter } from './write/shard_writer.ts';
-import type { AppendOutcome } from './write/verdicts.ts';
+import { type AppendOutcome, emptyOutcome } from './write/verdicts.ts';
 
 /** Compactions of one shard in one round of maintenance. */
 const compactionsMax = 4;
@@ -148,6 +149,10 @@ export class TsdbShard implements ShardStore {
     this.#time.deltasAtMs = parent.#time.deltasAtMs;
   }
 
+  get #place(): AdmitPlace {
+    return { shard: this.shard, nextId: () => this.#deps.log.nextId(), metadata: this.#head.metadata };
+  }
+
   async append(whole: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
     const { admission, commit, log } = this.#deps;
     assertEpoch(options.epoch);
@@ -168,7 +173,7 @@ export class TsdbShard implements ShardStore {
     const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard, options) : sent;
     if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
     const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
-    const place = { shard: this.shard, nextId: () => log.nextId(), metadata: this.#head.metadata };
+    const place = this.#place;
     const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
     const parts =
       this.observer === undefined
@@ -184,19 +189,31 @@ export class TsdbShard implements ShardStore {
     const logged = this.syncTarget.toLog(parts, options.origin, outcome);
     options.onAdmitted?.(outcome);
     if (logged !== undefined) {
-      const encode = (): void => encodeSamples(this.#deps.payload, logged.parts, this.#deps.blocks.format);
+      const encoded =
+        batch === whole && logged.parts.count === whole.refs.length ? options.encoded : undefined;
+      const encode = (): void =>
+        encodeSamples(this.#deps.payload, logged.parts, this.#deps.blocks.format, encoded);
       const mayWait = options.mayWait === true;
-      const written = this.#writer.write(options.epoch, newestMs, encode, { mayWait, origin: logged.origin });
+      // While the followers store the record, it can share the commit of records from other owners.
+      const isDeferred = !mayWait && this.#writer.replicate !== undefined && !commit.syncsEveryWrite;
+      const written = this.#writer.write(options.epoch, newestMs, encode, {
+        mayWait: mayWait || isDeferred,
+        origin: logged.origin,
+      });
       const stamp = log.stamps.lastOwn;
-      const replicated = this.#writer.replicate?.(copyOf(this.#deps.payload), {
+      const replicated = this.#writer.replicate?.(pooledCopy(this.#deps.payload), {
         mayWait,
         isBulk,
         isLogged: true,
         stamp,
       });
+      if (isDeferred) commit.hurryAfter(replicated);
       const repeated = outcome.duplicates > 0 ? this.#writer.repeat(batch, outcome, isBulk) : undefined;
       const throttled = this.#maintainIfDue(options.nowMs);
-      await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
+      if (isDeferred && repeated === undefined) {
+        await written;
+        await replicated;
+      } else await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
       if (throttled !== undefined) await throttled;
     } else if (outcome.duplicates > 0 || isReplica)
       await Promise.all([log.settled(), this.#writer.repeat(batch, outcome, isBulk)]);
@@ -205,6 +222,49 @@ export class TsdbShard implements ShardStore {
     this.#counts.appended(retried, batch);
     if (retried !== outcome) await this.#writer.repeat(batch, retried, isBulk);
     return retried;
+  }
+
+  follow(
+    { batch, epoch, newestMs, isPlain, encoded }: ReplicaBatch,
+    origin: ForeignOrigin,
+    nowMs: number,
+  ): Promise<unknown> | undefined {
+    const { admission, commit, payload, blocks } = this.#deps;
+    const isOwner = this.#writer.replicate !== undefined || this.observer !== undefined;
+    if (!isPlain || isOwner || this.#writer.isEraseDue || this.#time.isOverfull()) return undefined;
+    const rules = this.#time.admitRules({ epoch, nowMs, isReplica: true });
+    const oldestMs = oldestOf(batch.timestamps);
+    if (oldestMs < rules.floorMs) return undefined;
+    commit.assertHasRoom();
+    this.#writer.assertWritable();
+    const count = admission.follow(this.shard, batch, epoch);
+    if (count === 0) return undefined;
+    const rest = count < batch.refs.length ? admission.admit(this.#place, batch, rules, count) : undefined;
+    const outcome = rest?.outcome ?? Object.assign(emptyOutcome(), { appended: count });
+    const parts = rest?.parts ?? {
+      epoch,
+      newSeries: [],
+      count,
+      ids: admission.ids,
+      times: batch.timestamps,
+      values: batch.values,
+    };
+    this.#counts.appended(outcome, batch);
+    this.#deps.snapshotter.note(outcome.appended);
+    this.#time.noteAppend(nowMs);
+    this.#deps.pastChanges.note(oldestMs, nowMs);
+    const encode = (): void =>
+      encodeSamples(payload, parts, blocks.format, rest === undefined ? encoded : undefined);
+    const written = this.#writer.write(
+      epoch,
+      newestMs,
+      encode,
+      this.syncTarget.toLog(parts, origin, outcome),
+    );
+    const throttled = this.#maintainIfDue(nowMs);
+    if (outcome.limited === 0) return throttled === undefined ? written : written.then(() => throttled);
+    written.catch(() => undefined);
+    throw new StoreError(storeErrorCodes.overloaded, `there is no room for ${outcome.limited} samples`);
   }
 
   /** While flushing is behind, returns a delay for the acknowledgement. Delaying the append itself would reorder samples. */

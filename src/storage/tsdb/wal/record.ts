@@ -116,7 +116,19 @@ export interface Deletion {
   readonly toMs: number;
 }
 
-export function encodeSamples(into: ByteWriter, parts: SampleParts, format: DataFormat = '0.6'): void {
+/** The times and values of a record, which are the same bytes on every replica. */
+export interface EncodedColumns {
+  readonly bytes: Uint8Array;
+  readonly hasHalves: boolean;
+}
+
+/** `encoded` must be the times and values of `parts`. */
+export function encodeSamples(
+  into: ByteWriter,
+  parts: SampleParts,
+  format: DataFormat = '0.6',
+  encoded?: EncodedColumns,
+): void {
   const histogramsFlag = format === '0.5' ? RecordFlag.WholeHistograms : RecordFlag.Histograms;
   const { count, histograms, startTimes, exemplars = [], metadata = [] } = parts;
   into.u8(RecordKind.Samples);
@@ -131,12 +143,10 @@ export function encodeSamples(into: ByteWriter, parts: SampleParts, format: Data
   writeDefinitions(into, parts.newSeries);
   into.varint(count);
   if (count > 0) {
-    for (let i = 0; i < count; i++) assert(Number.isSafeInteger(parts.times[i]), 'a time that is no integer');
     writeIds(into, parts.ids, count);
-    writeTimes(into, parts.times, count);
-    if (writeHalves(into, parts.values, count)) {
-      into.bytes[flagsAt] = (into.bytes[flagsAt] as number) | RecordFlag.Halves;
-    } else into.column(parts.values.subarray(0, count));
+    if (encoded !== undefined) into.raw(encoded.bytes);
+    const hasHalves = encoded?.hasHalves ?? writeColumns(into, parts);
+    if (hasHalves) into.bytes[flagsAt] = (into.bytes[flagsAt] as number) | RecordFlag.Halves;
   }
   if (histograms !== undefined) {
     assert(histograms.length === count, `${histograms.length} histograms for ${count} samples`);
@@ -145,6 +155,15 @@ export function encodeSamples(into: ByteWriter, parts: SampleParts, format: Data
   if (startTimes !== undefined && count > 0) writeTimes(into, startTimes, count);
   if (exemplars.length > 0) writeExemplars(into, exemplars);
   if (metadata.length > 0) writeMetadata(into, metadata);
+}
+
+/** Returns whether the values are written as halves. */
+function writeColumns(into: ByteWriter, { count, times, values }: SampleParts): boolean {
+  for (let i = 0; i < count; i++) assert(Number.isSafeInteger(times[i]), 'a time that is no integer');
+  writeTimes(into, times, count);
+  if (writeHalves(into, values, count)) return true;
+  into.column(values.subarray(0, count));
+  return false;
 }
 
 export function encodeDeletion(into: ByteWriter, { matchers, fromMs, toMs }: Deletion): void {

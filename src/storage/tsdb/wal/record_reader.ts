@@ -21,6 +21,7 @@ import { decodeHeadPart, type HeadPart } from './head_part.ts';
 import { idMax } from './keys.ts';
 import {
   type Deletion,
+  type EncodedColumns,
   matchTypes,
   type RecordExemplar,
   RecordFlag,
@@ -38,12 +39,15 @@ export class RecordColumns implements ReplayColumns {
   values: Float64Array<ArrayBuffer> = new Float64Array(256);
   histograms: PackedHistograms | undefined;
   startTimes: Float64Array<ArrayBuffer> | undefined;
+  /** A view of the record. Undefined once samples have been removed. */
+  encoded: EncodedColumns | undefined;
   #startTimes: Float64Array<ArrayBuffer> = new Float64Array(0);
 
   begin(count: number): void {
     this.count = count;
     this.histograms = undefined;
     this.startTimes = undefined;
+    this.encoded = undefined;
     if (count <= this.ids.length) return;
     const size = Math.max(count, this.ids.length * 2);
     this.ids = new Uint32Array(size);
@@ -180,7 +184,9 @@ export function keepSamples(columns: RecordColumns, isKept: (id: number, place: 
     kept++;
   }
   columns.count = kept;
-  if (kept < count) columns.histograms = histograms?.pick(picks);
+  if (kept === count) return;
+  columns.histograms = histograms?.pick(picks);
+  columns.encoded = undefined;
 }
 
 /** Returns the highest id. */
@@ -192,10 +198,12 @@ function readColumns(
 ): number {
   const column = columnReader(reader, payload);
   const highestId = readIds(column, columns.ids, columns.count);
+  const from = column.at;
   readTimes(column, columns.times, columns.count);
   if (hasHalves) readHalves(column, columns.values, columns.count);
   else column.floats(columns.values, columns.count);
-  passColumns(reader, payload, column);
+  columns.encoded = { bytes: payload.subarray(from, column.at), hasHalves };
+  reader.seek(column.at);
   return highestId;
 }
 
@@ -204,16 +212,12 @@ function readStartTimes(reader: ByteReader, payload: Uint8Array, columns: Record
   const startTimes = columns.withStartTimes();
   const column = columnReader(reader, payload);
   readTimes(column, startTimes, columns.count);
-  passColumns(reader, payload, column);
+  reader.seek(column.at);
   for (let i = 0; i < columns.count; i++) if (!Number.isSafeInteger(startTimes[i])) startTimes[i] = 0;
 }
 
 function columnReader(reader: ByteReader, payload: Uint8Array): ColumnReader {
   return new ColumnReader(payload, payload.length - reader.remaining);
-}
-
-function passColumns(reader: ByteReader, payload: Uint8Array, column: ColumnReader): void {
-  reader.raw(column.at - (payload.length - reader.remaining));
 }
 
 function newestOf({ times, count }: RecordColumns): number {

@@ -11,7 +11,7 @@ import {
 } from '../../../../lib/model/index.ts';
 import { StoreError, storeErrorCodes } from '../../errors.ts';
 import { FaultyDisk } from '../../testing/faulty_disk.ts';
-import { batchOf, storeOptions } from '../../testing/fixtures.ts';
+import { batchOf, printColumns, type Row, storeOptions } from '../../testing/fixtures.ts';
 import { followRecords } from '../../testing/following.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { printSamples, readAll } from '../../testing/read_back.ts';
@@ -77,8 +77,14 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 async function follow(owner: ShardStore, replica: ShardStore, nowMs: () => number): Promise<void> {
   const batches = new ReplicaBatches();
   const take = async (record: Uint8Array): Promise<void> => {
-    const { batch, epoch } = batches.batchOf(record);
-    const outcome = await replica.append(batch, { epoch, nowMs: nowMs(), isReplica: true });
+    const read = batches.batchOf(record);
+    const followed = replica.follow(read, {}, nowMs());
+    if (followed !== undefined) {
+      read.release();
+      return void (await followed);
+    }
+    const { batch, epoch, encoded } = read;
+    const outcome = await replica.append(batch, { epoch, nowMs: nowMs(), isReplica: true, encoded });
     assert.equal(outcome.firstError, undefined);
   };
   await followRecords(owner, take);
@@ -364,3 +370,32 @@ function recordOf({
   });
   return writer.finish();
 }
+
+test('a follower logs the columns that it gets under its own series IDs, also when only some samples are in order', async () => {
+  const owners = await openStoreDirectory('owner', storeOptions({ openEngine: new MemoryDisk().openEngine }));
+  const options = storeOptions({ openEngine: new MemoryDisk().openEngine });
+  const followers = await openStoreDirectory('follower', options);
+  const [owner, follower] = [await owners.openShard(0), await followers.openShard(0)];
+  const at = { epoch: 1, nowMs: beginMs, bypassOutOfOrder: true };
+  const scrape = (timeOf: (i: number) => number): Row[] =>
+    Array.from({ length: 100 }, (_, i) => [{ __name__: `m${i}` }, beginMs + timeOf(i), i + timeOf(i)]);
+  await follower.append(batchOf(...scrape(() => 0).reverse()), at);
+  const batches = new ReplicaBatches();
+  const wereFollowed: boolean[] = [];
+  owner.setReplicator(async (record) => {
+    const read = batches.batchOf(record);
+    const followed = follower.follow(read, {}, beginMs);
+    wereFollowed.push(followed !== undefined);
+    await (followed ?? follower.append(read.batch, { ...at, isReplica: true, encoded: read.encoded }));
+    read.release();
+  });
+  for (const timeOf of [() => 0, (i: number) => 10 + (i >> 4), (i: number) => (i === 50 ? 5 : 30), () => 2])
+    await owner.append(batchOf(...scrape(timeOf)), at);
+  assert.deepEqual(wereFollowed, [false, true, true, false]);
+  const all = async (store: ShardStore) => printColumns(await store.select([], 0, Infinity));
+  assert.deepEqual(await all(follower), await all(owner));
+  await followers.close();
+  const replayed = await (await openStoreDirectory('follower', options)).openShard(0);
+  assert.equal(replayed.stats().samples, 400);
+  assert.deepEqual(await all(replayed), await all(owner));
+});

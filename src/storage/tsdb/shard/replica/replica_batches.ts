@@ -5,7 +5,7 @@
 import { ByteFormatError, systemRandom } from '../../../../lib/base/index.ts';
 import { type LabelSets, LabelSetTable, type Labels, type WriteBatch } from '../../../../lib/model/index.ts';
 import { StoreError, storeErrorCodes } from '../../errors.ts';
-import type { NewSeries, RecordExemplar } from '../../wal/record.ts';
+import type { EncodedColumns, NewSeries, RecordExemplar } from '../../wal/record.ts';
 import { RecordReader, type SamplesRecord } from '../../wal/record_reader.ts';
 import { IdTable } from '../restart/id_table.ts';
 
@@ -14,9 +14,25 @@ const unknown = -1;
 /** After this many records without a new series, the lookup table for new ones is released. */
 const quietRecords = 1000;
 
+/** Readers whose columns no batch uses, and the number of samples that each has room for. */
+const spareReaders: { readonly reader: RecordReader; readonly capacity: number }[] = [];
+/** Of all spare readers of a thread: 5 MB. */
+const spareSamplesMax = 1 << 18;
+let spareSamples = 0;
+
+export interface ReplicaBatch {
+  readonly batch: WriteBatch;
+  readonly epoch: number;
+  readonly newestMs: number;
+  /** It has floats and nothing else, and defines no series. */
+  readonly isPlain: boolean;
+  readonly encoded: EncodedColumns | undefined;
+  /** Lets a later record overwrite the batch's columns, which saves allocating them. Call it once at most. */
+  readonly release: () => void;
+}
+
 /** One for each stream of records of one shard; a new stream begins with the owner's `definitions`. */
 export class ReplicaBatches {
-  readonly #reader = new RecordReader();
   /** A series keeps its place when it comes again under another id. */
   readonly #labelSets = new LabelSetTable(systemRandom().below(2 ** 32));
   readonly #places = new IdTable(unknown);
@@ -36,21 +52,31 @@ export class ReplicaBatches {
    * Throws StoreError (`bad_batch`) when it can't be read, is no record of samples, or names a series that was not defined;
    * nothing has changed then.
    */
-  batchOf(record: Uint8Array): { readonly batch: WriteBatch; readonly epoch: number } {
-    const parts = this.#read(record);
+  batchOf(record: Uint8Array): ReplicaBatch {
+    const { reader, capacity } = spareReaders.pop() ?? { reader: new RecordReader(), capacity: 0 };
+    spareSamples -= capacity;
+    const parts = this.#read(reader, record);
+    const { encoded } = parts.columns;
     const added: number[] = [];
     try {
       this.#define(parts.definitions, added);
-      return { batch: this.#batch(parts), epoch: parts.epoch };
+      return {
+        batch: this.#batch(parts),
+        epoch: parts.epoch,
+        newestMs: parts.newestMs,
+        isPlain: isPlain(parts),
+        encoded,
+        release: () => release(reader, parts),
+      };
     } catch (error) {
       for (const id of added) this.#places.set(id, unknown);
       throw error;
     }
   }
 
-  #read(record: Uint8Array): SamplesRecord {
+  #read(reader: RecordReader, record: Uint8Array): SamplesRecord {
     try {
-      const parts = this.#reader.read(record);
+      const parts = reader.read(record);
       if (parts.kind === 'samples') return parts;
     } catch (cause) {
       if (!(cause instanceof ByteFormatError)) throw cause;
@@ -87,30 +113,21 @@ export class ReplicaBatches {
     this.#storeRefs = grown;
   }
 
-  /**
-   * The columns are copies: a batch may have to wait at the store while the next record is read. They share one piece of memory,
-   * as getting it takes longer than filling it.
-   */
   #batch({ columns, exemplars, metadata }: SamplesRecord): WriteBatch {
     const { count, ids, times, values, histograms, startTimes } = columns;
-    const memory = new ArrayBuffer(count * 20);
-    const copies = {
-      timestamps: new Float64Array(memory, 0, count),
-      values: new Float64Array(memory, count * 8, count),
-      refs: new Uint32Array(memory, count * 16, count),
-    };
-    copies.timestamps.set(times.subarray(0, count));
-    copies.values.set(values.subarray(0, count));
-    for (let i = 0; i < count; i++) copies.refs[i] = this.#placeOf(ids[i] as number);
-    return {
+    for (let i = 0; i < count; i++) ids[i] = this.#placeOf(ids[i] as number);
+    const batch: { -readonly [Field in keyof WriteBatch]: WriteBatch[Field] } = {
       series: this.#series,
       storeRefs: this.#storeRefs,
-      ...copies,
-      ...(histograms === undefined ? {} : { histograms }),
-      ...(startTimes === undefined ? {} : { startTimes: startTimes.slice(0, count) }),
-      ...(exemplars.length === 0 ? {} : { exemplars: exemplars.map((one) => this.#exemplar(one)) }),
-      ...(metadata.length === 0 ? {} : { metadata }),
+      refs: ids.subarray(0, count),
+      timestamps: times.subarray(0, count),
+      values: values.subarray(0, count),
     };
+    if (histograms !== undefined) batch.histograms = histograms;
+    if (startTimes !== undefined) batch.startTimes = startTimes.subarray(0, count);
+    if (exemplars.length > 0) batch.exemplars = exemplars.map((one) => this.#exemplar(one));
+    if (metadata.length > 0) batch.metadata = metadata;
+    return batch;
   }
 
   #exemplar({
@@ -127,6 +144,21 @@ export class ReplicaBatches {
     if (place === unknown) throw refusal(`series ${id} was not defined`);
     return place;
   }
+}
+
+const isPlain = ({ columns, definitions, exemplars, metadata }: SamplesRecord): boolean =>
+  columns.count > 0 &&
+  columns.histograms === undefined &&
+  columns.startTimes === undefined &&
+  definitions.length + exemplars.length + metadata.length === 0;
+
+function release(reader: RecordReader, { columns }: SamplesRecord): void {
+  const capacity = columns.ids.length;
+  if (spareSamples + capacity > spareSamplesMax) return;
+  // Drops the references to the message.
+  columns.begin(0);
+  spareSamples += capacity;
+  spareReaders.push({ reader, capacity });
 }
 
 /** A prefix of a growing table. */

@@ -4,12 +4,15 @@
  */
 const pageBits = 6;
 const pageMask = (1 << pageBits) - 1;
+const noPage = -1;
 
 export class IdTable {
-  readonly #pages = new Map<number, Int32Array>();
+  /** The offset of each page in `#values`. */
+  readonly #pages = new Map<number, number>();
   readonly #absent: number;
+  #values = new Int32Array(0);
   #number = -1;
-  #page: Int32Array | undefined;
+  #offset = noPage;
 
   /** `absent` stands for every id that was not set. */
   constructor(absent: number) {
@@ -17,24 +20,29 @@ export class IdTable {
   }
 
   get(id: number): number {
-    const page = this.#pageOf(id >>> pageBits);
-    return page === undefined ? this.#absent : (page[id & pageMask] as number);
+    const offset = this.#offsetOf(id >>> pageBits);
+    return offset === noPage ? this.#absent : (this.#values[offset + (id & pageMask)] as number);
   }
 
   set(id: number, value: number): void {
-    let page = this.#pageOf(id >>> pageBits);
-    if (page === undefined) {
-      page = new Int32Array(pageMask + 1).fill(this.#absent);
-      this.#pages.set(id >>> pageBits, page);
-      this.#page = page;
-    }
-    page[id & pageMask] = value;
+    if (this.#offsetOf(id >>> pageBits) === noPage) this.#addPage();
+    this.#values[this.#offset + (id & pageMask)] = value;
   }
 
-  #pageOf(number: number): Int32Array | undefined {
-    if (number === this.#number) return this.#page;
+  #addPage(): void {
+    const count = this.#pages.size;
+    this.#offset = count << pageBits;
+    this.#pages.set(this.#number, this.#offset);
+    if (this.#offset < this.#values.length) return;
+    const grown = new Int32Array((count + (count >>> 1) + 1) << pageBits).fill(this.#absent, this.#offset);
+    grown.set(this.#values);
+    this.#values = grown;
+  }
+
+  #offsetOf(number: number): number {
+    if (number === this.#number) return this.#offset;
     this.#number = number;
-    this.#page = this.#pages.get(number);
-    return this.#page;
+    this.#offset = this.#pages.get(number) ?? noPage;
+    return this.#offset;
   }
 }

@@ -127,8 +127,8 @@ export class Admission {
     this.#exemplars = exemplars;
   }
 
-  /** Validates and applies the whole batch. Throws StoreError (`bad_batch`) before applying anything. */
-  admit(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules): Admitted {
+  /** Validates and applies the whole batch. Throws StoreError (`bad_batch`) before applying anything. The first `followed` samples are already in the head. */
+  admit(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules, followed = 0): Admitted {
     assertConsistent(batch);
     this.#begin(batch);
     const refs = this.#seriesRefs(batch);
@@ -139,7 +139,9 @@ export class Admission {
     const count = batch.refs.length;
     const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
     let verdicts: Uint8Array | undefined;
-    for (let i = 0; i < count; i++) {
+    for (let i = 0; i < followed; i++) this.#keepAll(batch, i, i + 1);
+    outcome.appended = followed;
+    for (let i = followed; i < count; i++) {
       while (isPlain && i < count) {
         const next =
           i + 1 < count && batch.refs[i + 1] === batch.refs[i]
@@ -169,6 +171,31 @@ export class Admission {
     const exemplars = this.#takeExemplars(place, batch, refs, rules, outcome);
     const parts = this.#parts(place, batch, exemplars, rules.epoch);
     return { outcome, parts, newestMs: this.#newestMs };
+  }
+
+  /**
+   * Appends floats that the owner has accepted, for as long as each is the newest of a known series. Returns their number, and
+   * leaves their IDs in `ids`. The rest must be passed to `admit` in the same step.
+   */
+  follow(shard: number, batch: WriteBatch, epoch: number): number {
+    const { refs: series, timestamps: times, values } = batch;
+    if (series.length > this.#ids.length) this.#grow(series.length);
+    this.#reserve?.setOwned(shard, false);
+    this.#head.setEpoch(epoch);
+    const row = { refs: this.#seriesRefs(batch), series, times, values };
+    let followed = 0;
+    // `admit` takes several samples of one series faster.
+    while (followed < series.length && (followed === 0 || series[followed] !== series[followed - 1])) {
+      const next = this.#head.appendRow(shard, row, followed, this.#ids, followed);
+      if (next === followed) break;
+      followed = next;
+    }
+    this.#head.endAppends();
+    return followed;
+  }
+
+  get ids(): Uint32Array {
+    return this.#ids;
   }
 
   #begin(batch: WriteBatch): void {
