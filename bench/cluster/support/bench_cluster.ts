@@ -19,6 +19,8 @@ export interface BenchClusterOptions {
   /** Replicas per shard. */
   readonly copies: number;
   readonly shards?: number;
+  /** The nodes are put into this many zones in turn. */
+  readonly zones?: number;
   readonly flags?: readonly string[];
   /** The first prometheus.yml. By default nothing is scraped. */
   readonly config?: string;
@@ -114,13 +116,14 @@ async function viewOf({ url }: PeerProcess): Promise<ClusterOverview | undefined
 function startNode(
   index: number,
   ports: readonly number[],
-  { directory, nodes, copies, shards, flags: more = [] }: BenchClusterOptions,
+  { directory, nodes, copies, shards, zones, flags: more = [] }: BenchClusterOptions,
 ): Promise<PeerProcess> {
   const addresses = ports.filter((_, at) => at % portsPerNode === 2).map((port) => `127.0.0.1:${port}`);
   const flags = [
     ...joinFlags(addresses, index, nodes),
     `--cluster.replication-factor=${copies}`,
     ...(shards === undefined ? [] : [`--cluster.shards=${shards}`]),
+    ...(zones === undefined ? [] : [`--node.zone=zone-${index % zones}`]),
     '--web.enable-lifecycle',
     ...more,
   ];
