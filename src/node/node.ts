@@ -204,6 +204,7 @@ export class TorchringNode {
       web: this.#web,
       files: new DiskFileTree(settings.dataPath),
       use: systemUse,
+      onSynced: () => this.#power.clear(),
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);

@@ -64,7 +64,7 @@ export class PowerMark {
     syncDirectorySync(this.#directory);
   }
 
-  /** Call after the stores are closed. Closing syncs them, unless the fsync policy is `os`. */
+  /** Call once the stores are closed, or sync every write. Under the fsync policy `os`, older writes may still be unsynced. */
   clear(): void {
     if (this.#isOwn && this.#fsync !== 'os') rmSync(this.#file, { force: true });
   }

@@ -62,6 +62,8 @@ export interface ClusterContext extends NodeContext {
   readonly notify?: Notifiers['notify'] | undefined;
   /** In place of the discovery mechanisms. */
   readonly createDiscovery?: typeof createDiscovery | undefined;
+  /** Called during a shutdown, once a power failure can lose no write any more. */
+  readonly onSynced?: () => void;
   /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */
   readonly onStop: (step: () => void | Promise<void>) => void;
 }

@@ -4,7 +4,13 @@ import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts'
 import { type Clock, CodedError, repeat } from '../../lib/base/index.ts';
 import { gapId, withGap } from '../../lib/model/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
-import { acceptGapCall, commitGapCall, dataLostCall, writableCall } from '../../storage/shards/index.ts';
+import {
+  acceptGapCall,
+  commitGapCall,
+  dataLostCall,
+  syncStoresCall,
+  writableCall,
+} from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
 /** The limit for all nodes together, so each node of a large cluster writes its mark less often. */
@@ -41,6 +47,9 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
       ? Math.min(clusterFlushMs, flags.remoteFlushDeadlineMs)
       : flags.remoteFlushDeadlineMs;
     if (flushMs === 0) return;
+    // A slow receiver may outlast the service manager's stop timeout, and a reboot may follow the kill.
+    const syncs = await Promise.allSettled(workers.each(syncStoresCall, undefined, flushMs));
+    if (workers.isComplete && syncs.every(({ status }) => status === 'fulfilled')) context.onSynced?.();
     await Promise.allSettled(workers.each(flushRemoteWriteCall, undefined, flushMs));
   });
 }

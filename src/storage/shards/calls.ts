@@ -1,6 +1,12 @@
 /** The calls about a worker's shards. */
 
-import { type CallHandlers, type WorkerCall, workerCall } from '../../lib/calls/index.ts';
+import {
+  type CallHandlers,
+  type LocalCall,
+  localCall,
+  type WorkerCall,
+  workerCall,
+} from '../../lib/calls/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { HostedShards } from './hosted_shards.ts';
 import type { SplitStatus } from './messages.ts';
@@ -36,6 +42,8 @@ export const shardSizesCall: WorkerCall<void, ShardSize> = workerCall('shardSize
 export const cardinalityCall: WorkerCall<{ limit: number }, WorkerCardinality> = workerCall('cardinality');
 export const retentionCall: WorkerCall<void, RetentionReport> = workerCall('retention');
 export const splitCall: WorkerCall<void, SplitStatus> = workerCall('split');
+/** Once it has succeeded, a power failure loses no write of the worker. */
+export const syncStoresCall: LocalCall<void, void> = localCall('syncStores');
 
 type Parts = { calls: CallHandlers; hosted: HostedShards; view: ClusterView; splitter: ShardSplitter };
 
@@ -48,6 +56,9 @@ export function handleShardCalls({ calls, hosted, view, splitter }: Parts): void
   );
   calls.handle(cardinalityCall, async ({ limit }) => [await cardinality(hosted, view, limit)]);
   calls.handle(retentionCall, () => Promise.all(hosted.directories.map(retentionReport)));
+  calls.handle(syncStoresCall, async () => {
+    await Promise.all(hosted.directories.map(({ writes }) => writes.syncFromNowOn()));
+  });
   calls.handle(splitCall, () => [splitter.status()]);
 }
 

@@ -6,6 +6,7 @@ export {
   type ShardSize,
   shardSizesCall,
   splitCall,
+  syncStoresCall,
   type WorkerCardinality,
 } from './calls.ts';
 export { ClusterView } from './cluster_view.ts';

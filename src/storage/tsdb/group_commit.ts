@@ -97,6 +97,7 @@ export class GroupCommit implements TimedWrites {
   /** Works that were ever unsynced; `#unsynced` holds the last of them. */
   #noted = 0;
   #unsyncedBytes = 0;
+  #syncsAll: boolean;
   #lastSyncMs: number;
   #syncTimer: Timer | undefined;
   /** Set once nothing new is ever taken: closed, or stopped. */
@@ -106,6 +107,7 @@ export class GroupCommit implements TimedWrites {
 
   constructor(deps: GroupCommitDeps) {
     this.#deps = deps;
+    this.#syncsAll = deps.fsync === 'always';
     this.waits = new WaitGauge(deps.clock);
     this.#lastSyncMs = deps.clock.monotonicMs();
     deps.engine.beforeSync = () => this.#beforeSync();
@@ -160,6 +162,12 @@ export class GroupCommit implements TimedWrites {
     const number = this.#lastNumber;
     const hurry = (): void => this.#beginThrough(number);
     event.then(hurry, hurry);
+  }
+
+  /** Syncs what was written, and from now on every write. */
+  syncFromNowOn(): Promise<void> {
+    this.#syncsAll = true;
+    return this.write([syncMarker]);
   }
 
   probe(): void {
@@ -333,7 +341,7 @@ export class GroupCommit implements TimedWrites {
 
   #syncDue(works: readonly Work[]): boolean {
     const { fsync, clock } = this.#deps;
-    if (fsync === 'always' || works.some((work) => work.kind === 'operations' && work.sync)) return true;
+    if (this.#syncsAll || works.some((work) => work.kind === 'operations' && work.sync)) return true;
     if (fsync === 'os') return false;
     const isSyncDue = clock.monotonicMs() - this.#lastSyncMs >= syncIntervalMs;
     return isSyncDue || this.#unsyncedBytes + bytesOf(works) > unsyncedBytesMax;

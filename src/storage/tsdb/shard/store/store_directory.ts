@@ -116,7 +116,7 @@ export interface StoreDirectory {
   check(scope: CheckScope): Promise<RepairRequest | undefined>;
   /** Refuses new samples for this reason; undefined accepts them again. */
   setLowSpace(reason: string | undefined): void;
-  readonly writes: TimedWrites;
+  readonly writes: TimedWrites & Pick<GroupCommit, 'syncFromNowOn'>;
   /** Why the store does not accept samples, if it does not. */
   readonly refusal: string | undefined;
   /** Writes what is pending and lets go of the folder. */
@@ -465,7 +465,7 @@ class EngineStoreDirectory implements StoreDirectory {
     return checkStore(integrity, this.#blocks, this.#blockDeps, scope);
   }
 
-  get writes(): TimedWrites {
+  get writes(): TimedWrites & Pick<GroupCommit, 'syncFromNowOn'> {
     return this.#commit;
   }
 
