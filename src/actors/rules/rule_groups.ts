@@ -36,6 +36,7 @@ import { type Clock, CodedError, type Logger, Problems, type Registry } from '..
 import { type CallHandlers, callThread, type Thread } from '../../lib/calls/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
+import type { Queries } from '../../query/serving/index.ts';
 import { activityCall } from '../query/calls.ts';
 import { groupOptions } from './group_options.ts';
 import {
@@ -61,6 +62,7 @@ export interface RuleGroupsDeps {
   readonly support: Thread;
   readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
   readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
+  readonly queries?: Pick<Queries, 'gaps'>;
   readonly reportGap?: RuleGroupDeps['reportGap'];
   readonly clock: Clock;
   readonly log: Logger;
@@ -85,6 +87,13 @@ interface Running {
 }
 
 const nameOf = ({ config }: PlacedGroup): string => ruleGroupKey(config.file, config.name);
+
+const metricsOf = ({ record, alert, expr }: RuleGroupConfig['rules'][number]) =>
+  (record === '' ? [alertsMetric, alertsForStateMetric] : [record]).map((metric) => ({
+    metric,
+    alert,
+    expr,
+  }));
 
 export class RuleGroups {
   readonly #deps: RuleGroupsDeps;
@@ -161,6 +170,7 @@ export class RuleGroups {
     const text = JSON.stringify(options);
     const isSame = text === this.#shared?.text;
     this.#shared = { text, options: groupOptions(options) };
+    this.#deps.queries?.gaps.setRules(groups.flatMap(({ config }) => config.rules.flatMap(metricsOf)));
     this.#deps.staleness.setRules(groups.map(({ config }) => outputOf(config, options)));
     for (const [name, { slot, actor }] of this.#running) {
       const group = this.#configured.get(name);

@@ -5,7 +5,7 @@
 
 import { nextScrapeMs, type Target } from '../../collect/scrape/index.ts';
 import { type Clock, delay } from '../../lib/base/index.ts';
-import { isStaleAt, Matcher, metricNameLabel } from '../../lib/model/index.ts';
+import { Matcher, metricNameLabel } from '../../lib/model/index.ts';
 import type { ShardStore } from '../../storage/tsdb/index.ts';
 
 export interface Takeover {
@@ -19,7 +19,6 @@ export interface Takeover {
 interface StoredScrape {
   readonly timestampMs: number;
   readonly durationMs: number;
-  readonly isStale: boolean;
 }
 
 /** Time for the former owner's scrape to arrive, beyond twice the target's last scrape duration. */
@@ -50,7 +49,7 @@ export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<
 }
 
 /** The target's newest scrape in the range, as far as this replica has it. */
-export async function lastScrape(
+async function lastScrape(
   { target, store }: Pick<Takeover, 'target' | 'store'>,
   fromMs: number,
   toMs: number,
@@ -64,5 +63,5 @@ export async function lastScrape(
   if (series === undefined || at < 0) return undefined;
   // A staleness marker is NaN.
   const durationMs = (series.values[at] || 0) * 1000;
-  return { timestampMs: series.timestamps[at] as number, durationMs, isStale: isStaleAt(series, at) };
+  return { timestampMs: series.timestamps[at] as number, durationMs };
 }

@@ -22,14 +22,7 @@ import {
 } from '../../collect/scrape/index.ts';
 import type { Staleness, WriterLease } from '../../collect/staleness/index.ts';
 import { type Clock, errorText, type Logger, type Random, type Registry } from '../../lib/base/index.ts';
-import {
-  ColumnPool,
-  formatDuration,
-  type KnownGap,
-  type Labels,
-  TextCache,
-  xxHash64,
-} from '../../lib/model/index.ts';
+import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
 import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -38,7 +31,7 @@ import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messa
 import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
-import { ScrapeGaps } from './scrape_gaps.ts';
+import type { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { ScrapeTrials } from './scrape_trials.ts';
 import { storeScrape } from './store_scrape.ts';
@@ -52,7 +45,7 @@ export interface ScrapeDeps {
   readonly log: Logger;
   readonly registry: Registry;
   readonly staleness: Staleness;
-  readonly reportGap?: (gap: KnownGap) => void;
+  readonly gaps?: Pick<ScrapeGaps, 'watch'>;
   readonly version: string;
   /** Seeds the scrape offsets, so that two clusters do not scrape a target at the same time. */
   readonly clusterName: string;
@@ -114,7 +107,6 @@ export class ScrapeManager {
   /** Logs of failed scrapes, by path. */
   #logs: ReadonlyMap<string, FailureLog> = new Map();
   readonly #drain = new ScrapeDrain();
-  readonly #gaps: ScrapeGaps;
   readonly #isDemoted = (): boolean => this.#view.isDemoted(this.#view.self);
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
@@ -128,8 +120,6 @@ export class ScrapeManager {
     this.#hosted = hosted;
     this.#router = router;
     this.outside = new ScrapeTrials({ ...deps, view, jobs: () => this.#jobs });
-    const shardOf = ({ publicLabels }: Target): number => router.shardOf(publicLabels);
-    this.#gaps = new ScrapeGaps({ reportGap: () => undefined, ...deps, view, hosted, shardOf });
     this.#metrics = createScrapeMetrics(deps.registry);
     registerMetadataMetrics(deps.registry, () => this.#metadataSizes());
     this.#seed = xxHash64([deps.clusterName]);
@@ -342,7 +332,7 @@ export class ScrapeManager {
     const { publicLabels } = target;
     const shard = (): number => this.#router.shardOf(publicLabels);
     const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(pool, running.target, onNewSeries));
-    const { lease, onNewSeries } = openTargetWriter(staleness, {
+    const { lease, describe, onNewSeries } = openTargetWriter(staleness, {
       target,
       config,
       shard,
@@ -352,7 +342,7 @@ export class ScrapeManager {
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
     const isNew = staleness.hasAllTargets(config.jobName, shard()) && !this.#formerOwners.has(shard());
-    const watchGaps = this.#gaps.watch(target, isNew);
+    const watchGaps = this.#deps.gaps?.watch({ describe, intervalMs: target.intervalMs, isNew, isLocal });
     const sink = {
       router: this.#router,
       clock,
@@ -373,7 +363,7 @@ export class ScrapeManager {
       timestampToleranceMs: this.#timestampToleranceMs,
       ingest: (batch) => this.#drain.track(storeScrape(batch, sink)),
       onStored: (timestampMs) => {
-        watchGaps(timestampMs);
+        watchGaps?.(timestampMs);
         return lease.wrote(timestampMs);
       },
     });

@@ -6,6 +6,7 @@ import {
   type Staleness,
   selectorOf,
   TargetSelector,
+  type TargetWriter,
   type WriterLease,
   writerId,
 } from '../../collect/staleness/index.ts';
@@ -21,6 +22,7 @@ interface ScrapedTarget {
 
 export interface TargetLease {
   readonly lease: WriterLease;
+  readonly describe: () => TargetWriter;
   /** For the scrape loop. Undefined if all series have the target's labels. */
   readonly onNewSeries: ((labels: Labels) => void) | undefined;
 }
@@ -32,22 +34,23 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
   const id = writerId(...publicLabels.flat);
   const canChangeLabels = config.honorLabels || config.metricRelabelConfigs.length > 0;
   const learned = canChangeLabels ? new TargetSelector(publicLabels) : undefined;
+  const describe = (): TargetWriter => ({
+    kind: 'target',
+    id,
+    job: config.jobName,
+    intervalMs,
+    selector: learned?.selector ?? selectorOf(publicLabels),
+    heartbeat: heartbeatOf(publicLabels),
+    isShared: learned?.isShared === true,
+    tracksTimestamps: config.trackTimestampsStaleness,
+  });
   const lease = staleness.open({
     id,
     isLocal,
     get shard() {
       return shard();
     },
-    describe: () => ({
-      kind: 'target',
-      id,
-      job: config.jobName,
-      intervalMs,
-      selector: learned?.selector ?? selectorOf(publicLabels),
-      heartbeat: heartbeatOf(publicLabels),
-      isShared: learned?.isShared === true,
-      tracksTimestamps: config.trackTimestampsStaleness,
-    }),
+    describe,
     exposes: () => {
       const keys = new Set(
         loop()
@@ -57,5 +60,5 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
       return (labels) => keys.has(labels.key());
     },
   });
-  return { lease, onNewSeries: learned && ((labels) => learned.add(labels) && lease.changed()) };
+  return { lease, describe, onNewSeries: learned && ((labels) => learned.add(labels) && lease.changed()) };
 }

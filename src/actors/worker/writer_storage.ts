@@ -83,7 +83,11 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   };
 }
 
-function markerAccess({ router, replicasFor, engine }: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
+export function markerAccess({
+  router,
+  replicasFor,
+  engine,
+}: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
   return {
     read: ({ isNewestOnly, ...request }, signal) =>
       selectSeries(

@@ -78,6 +78,8 @@ export class Staleness {
   hasAllTargets: (job: string, shard: number) => boolean = () => false;
   /** The configuration may lack jobs and rules that still exist. */
   isConfigPartial = false;
+  /** Called for a listed target that has disappeared while it was not running in this worker. */
+  onVanished: (writer: TargetWriter) => void = () => undefined;
   readonly #lists: WriterLists;
   readonly #deps: MarkerDeps;
   readonly #jobs: MarkerJobs;
@@ -131,6 +133,12 @@ export class Staleness {
     };
   }
 
+  listedTarget(shard: number, id: string): TargetWriter | undefined {
+    const text = this.#lists.get(shard, id);
+    const writer = text === undefined ? undefined : decodeWriter(text);
+    return writer?.kind === 'target' ? writer : undefined;
+  }
+
   /** Ends the listed writers that are not configured any more. Call when that may have changed. */
   review(): void {
     for (const shard of this.#lists.shards()) this.#review(shard);
@@ -147,7 +155,9 @@ export class Staleness {
         continue;
       }
       const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
-      if (isKnown) this.#end(writer, shard, false);
+      if (!isKnown) continue;
+      if (writer.kind === 'target') this.onVanished(writer);
+      this.#end(writer, shard, false);
     }
     if (foreign.length > 0) this.#lists.remove(shard, foreign).catch(() => undefined);
   }
@@ -195,6 +205,7 @@ export class Staleness {
     if (!isLocal && !this.#lists.owns(shard)) return;
     // A writer that has not run yet does not know its series.
     const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
+    if (listed?.kind === 'target') this.onVanished(listed);
     this.#end(listed ?? describe(), shard, isLocal);
   }
 

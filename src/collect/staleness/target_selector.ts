@@ -7,6 +7,12 @@ const valuesMax = 32;
 /** Without `job`, a selector could match every series of the cluster. Series of further jobs are not found. */
 const jobsMax = 1_000;
 
+/** The `job` labels of a target's series. Undefined if they are not all known. */
+export function jobsOf({ selector }: { readonly selector: Selector }): readonly string[] | undefined {
+  const jobs = selector.find(([name]) => name === 'job')?.[1];
+  return jobs !== undefined && jobs.length <= jobsMax ? jobs : undefined;
+}
+
 export class TargetSelector {
   readonly #target: Labels;
   /** The values that series have in place of the target's, by label name. */

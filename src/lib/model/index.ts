@@ -171,6 +171,7 @@ export {
   gapTime,
   hasShard,
   isLoss,
+  isRuleGap,
   type KnownGap,
   maySelect,
   missedBetween,

@@ -14,7 +14,7 @@ export { findSeries, findStrings, type LookupResult, selectSeries } from './look
 export { joinRepeated, sortAndJoin } from './merge.ts';
 export { formatShards } from './missing.ts';
 export { type ClusterRead, selectInBatches, seriesPages } from './ordered_batches.ts';
-export { gapsMet, gapsOf, gapWarning, lossWarnings, retentionWarnings } from './past_warnings.ts';
+export { gapAdmits, gapWarning, lossWarnings, overlaps, retentionWarnings } from './past_warnings.ts';
 export type { LookupRequest } from './payload.ts';
 export { ExecuteKind, encodeSelect, matcherSets, withScope } from './payload.ts';
 export { pinnedShards } from './pinned.ts';

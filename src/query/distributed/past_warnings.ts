@@ -15,24 +15,17 @@ import type { Replicas } from './replicas.ts';
 
 type Read = Pick<SelectRequest, 'matchers' | 'fromMs' | 'toMs' | 'newestAt'>;
 
-/** The gaps that can affect a selection, regardless of time. */
-export function gapsOf(replicas: Replicas, matchers: readonly Matcher[]): KnownGap[] {
-  const gaps = replicas.knownGaps?.filter((gap) => maySelect(gap, matchers)) ?? [];
-  if (gaps.length === 0) return gaps;
+/** Whether the gap's series and shards can include a series of the selector. */
+export function gapAdmits(replicas: Replicas, gap: KnownGap, matchers: readonly Matcher[]): boolean {
+  if (!maySelect(gap, matchers)) return false;
   const [shard] = pinnedShards([matchers], replicas) ?? [];
-  return shard === undefined ? gaps : gaps.filter((gap) => hasShard(gap, shard));
+  return shard === undefined || hasShard(gap, shard);
 }
 
-/** The gaps that overlap the reads. */
-export function gapsMet(replicas: Replicas, reads: readonly Read[]): KnownGap[] {
-  const met = reads.flatMap(({ matchers, fromMs, toMs, newestAt }) =>
-    gapsOf(replicas, matchers).filter((gap) => {
-      // Unless a gap is data loss, samples resume at its end, so a later instant selector need not look back into it.
-      const firstMs = newestAt === undefined || isLoss(gap) ? fromMs : newestAt.firstMs;
-      return gap.fromMs <= toMs && gap.toMs >= firstMs;
-    }),
-  );
-  return [...new Set(met)];
+export function overlaps(gap: KnownGap, { fromMs, toMs, newestAt }: Read): boolean {
+  // Unless a gap is data loss, samples resume at its end, so a later instant selector need not look back into it.
+  const firstMs = newestAt === undefined || isLoss(gap) ? fromMs : newestAt.firstMs;
+  return gap.fromMs <= toMs && gap.toMs >= firstMs;
 }
 
 /** Names no series, because the reader may be restricted to others. */
@@ -54,8 +47,10 @@ export function lossWarnings(
   { anyOf, ...range }: Omit<Read, 'matchers'> & { readonly anyOf: readonly (readonly Matcher[])[] },
 ): { readonly lost: string[]; readonly expired: string[] } {
   const reads = (anyOf.length === 0 ? [[]] : anyOf).map((matchers) => ({ ...range, matchers }));
+  const isRead = (gap: KnownGap): boolean =>
+    reads.some((read) => overlaps(gap, read) && gapAdmits(replicas, gap, read.matchers));
   return {
-    lost: gapsMet(replicas, reads).filter(isLoss).map(gapWarning),
+    lost: replicas.knownGaps?.filter((gap) => isLoss(gap) && isRead(gap)).map(gapWarning) ?? [],
     expired: retentionWarnings(replicas, reads),
   };
 }

@@ -8,8 +8,6 @@ import {
   Coordinator,
   type ExternalSeries,
   type ExternalSources,
-  gapsMet,
-  gapsOf,
   gapWarning,
   IncompleteResultError,
   inPieces,
@@ -30,6 +28,7 @@ import {
   type SelectRequest,
   selectorsOf,
 } from '../promql/index.ts';
+import { GapFilter } from './gap_filter.ts';
 import type { BatchResults, BatchSpec, QuerySpec, ResponseMessage, VectorResult } from './messages.ts';
 import { statsJson } from './query_stats.ts';
 import type { AskingQuery } from './remote_replicas.ts';
@@ -41,6 +40,7 @@ const subqueryStepMsDefault = 60_000;
 export class Queries {
   /** Set while `remote_read` is configured. */
   externalSources: ExternalSources | undefined;
+  readonly gaps: GapFilter;
   readonly #engine: Engine;
   /** Follows the global evaluation interval. */
   #subqueryStepMs = subqueryStepMsDefault;
@@ -54,6 +54,7 @@ export class Queries {
     replicasFor: (deadlineMs: number, query?: AskingQuery) => Replicas,
     { clock, cache }: { readonly clock: Clock; readonly cache: ResultCache },
   ) {
+    this.gaps = new GapFilter(engine, clock);
     this.#engine = engine;
     this.#clock = clock;
     this.#cache = cache;
@@ -133,21 +134,22 @@ export class Queries {
     const sources = scopedSources(this.externalSources, spec.scope);
     const external = sources && (await sources(() => this.plannedReads(spec)));
     const result = await this.#evaluate(spec, replicas, overlay?.(external) ?? external, signal);
-    const warnings = await this.#pastWarnings(spec, replicas);
+    const warnings = await this.#pastWarnings(spec, replicas, signal);
     return warnings.length === 0 ? result : { ...result, warnings: [...result.warnings, ...warnings] };
   }
 
   /** Rejects with IncompleteResultError if partial responses are not allowed. Live rule evaluations ignore gaps. */
-  async #pastWarnings(spec: QuerySpec, replicas: Replicas): Promise<string[]> {
+  async #pastWarnings(spec: QuerySpec, replicas: Replicas, signal: AbortSignal): Promise<string[]> {
     const mayMeetGaps =
       spec.round === undefined &&
       (replicas.knownGaps?.length ?? 0) > 0 &&
-      selectorsOf(this.#engine.parse(spec.expr)).some(
-        ({ matchers }) => gapsOf(replicas, matchers).length > 0,
+      selectorsOf(this.#engine.parse(spec.expr)).some(({ matchers }) =>
+        replicas.knownGaps?.some((gap) => this.gaps.mayAffect(gap, matchers, replicas)),
       );
     if (!mayMeetGaps && (replicas.unevenRetention?.length ?? 0) === 0) return [];
     const reads = await this.plannedReads(spec);
-    const gaps = mayMeetGaps ? gapsMet(replicas, reads) : [];
+    const reader = { replicas, scope: spec.scope, budget: this.#engine.budgetFor(signal, spec.limits) };
+    const gaps = mayMeetGaps ? await this.gaps.affecting(reads, reader) : [];
     if (!spec.partialResponse && gaps.some((gap) => isLoss(gap) || spec.isReplay !== true))
       throw new IncompleteResultError(gaps.map(gapWarning));
     return [...gaps.map(gapWarning), ...retentionWarnings(replicas, reads)];

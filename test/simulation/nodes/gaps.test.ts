@@ -224,8 +224,10 @@ test('a long outage leaves gaps in the scrapes and in the results of rules, and 
     for (const { fromMs, toMs } of scene.gaps)
       assert.ok(fromMs >= downMs - 5_000 && toMs < upMs + 30_000, `${fromMs - downMs} ${toMs - upMs}`);
     assert.deepEqual(
-      scene.gaps.flatMap(({ series = [] }) => series.map((labels) => labels['__name__'])).sort(),
-      ['ALERTS', 'ALERTS_FOR_STATE', 'targets'],
+      scene.gaps
+        .flatMap(({ series = [] }) => series.map((labels) => labels['__name__'] ?? `job ${labels['job']}`))
+        .sort(),
+      ['ALERTS', 'ALERTS_FOR_STATE', 'job targets', 'targets'],
     );
     assert.match(await scene.warnings('up[5m]'), /^incomplete answer: targets were not scraped [^\n]*$/);
     assert.match(await scene.warnings('ALERTS[5m]'), /rule results are missing/);

@@ -8,6 +8,8 @@ const seeds = 12;
 /** What the clients must have done with all features. */
 const exercised = [
   'backups',
+  'complete pushed results',
+  'warned scraped results',
   'downsampled series',
   'exact totals',
   'imports',

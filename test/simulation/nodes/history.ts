@@ -6,6 +6,7 @@
  * - soon after the last round the replicas are equal, also in what was never acknowledged;
  * - an outage moves about as many bytes as were missed;
  * - every scrape that a surviving node completed is stored, unless it is deleted, and no deleted one returns;
+ * - a result warns of a gap only if its series missed samples (workload/outages.ts);
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 
@@ -23,6 +24,7 @@ import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
 import { Clients } from './workload/clients.ts';
 import { configOf, drawFeatures, type Feature } from './workload/features.ts';
 import { Operator } from './workload/operator.ts';
+import { Outages } from './workload/outages.ts';
 import { startPair } from './workload/pairs.ts';
 import { checkQuery, checkReplicas, queryKinds } from './workload/results.ts';
 import { startCapped, startDeltas, startFlushes, startSenders } from './workload/senders.ts';
@@ -133,6 +135,7 @@ class History {
       if (this.#operator.hasHistoryPolicy && isOnTime && liftsPolicy) await this.#operator.liftPolicy();
       await checkReplicas(clients);
       await this.#checkNodes([cluster.world.oneOf(cluster.withData)], ['count', 'sum']);
+      if (clients.has('outages')) await new Outages(clients).run();
     } catch (error) {
       if (cluster.faults.length === 0) cluster.fault(errorText(error));
     }

@@ -11,6 +11,7 @@ import {
   Labels,
   type RuleAuthor,
   WriteBatchBuilder,
+  withoutFilled,
 } from '../../../src/lib/model/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/storage/transfer/index.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
@@ -123,6 +124,12 @@ export class RulesScene {
     const text = JSON.stringify({ groups });
     const send: NodeConnection['send'] = async ({ path, body = new Uint8Array() }) => {
       if (path.endsWith('/transfer')) return { status: 200, body: await this.node.transfer(body.slice()) };
+      if (path.includes('/gaps/filled?')) {
+        const { start, end, metric } = Object.fromEntries(new URLSearchParams(path.split('?')[1]));
+        const range = { fromMs: Number(start) * 1000, toMs: Number(end) * 1000, metric };
+        await this.node.use(({ gaps }) => gaps.change((known) => withoutFilled(known, range)));
+        return { status: 204, body };
+      }
       const { start = '', end = '', rule } = Object.fromEntries(new URLSearchParams(String(body)));
       const part = {
         startMs: Date.parse(start),

@@ -85,9 +85,9 @@ async function backfillRule(
   for (const warning of warnings) progress.say(`Warning: ${warning}`);
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
-  // Ignore warnings of scrape gaps: the rule's results get them even if they use no scraped series.
-  const unscraped = describeGap({ cause: 'not_scraped' });
-  if (failed === 0 && [...warnings].every((text) => text.includes(unscraped)))
+  // A power failure costs the inputs a second at most, which leaves no step without its result.
+  const powerLost = describeGap({ cause: 'power_lost' });
+  if (failed === 0 && [...warnings].every((text) => text.includes(powerLost)))
     await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) =>
       progress.say(text),
     );

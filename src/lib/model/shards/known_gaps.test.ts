@@ -71,3 +71,22 @@ test('missed samples are no gap up to 30 s or two intervals, or up to five minut
   assert.deepEqual(missed(40, 5_000), { fromMs: 6_000, toMs: 40_999 });
   assert.ok(missed(240, 60_000) && missed(330, 15_000, 9_000));
 });
+
+test('gaps of different jobs at different times stay apart', () => {
+  const gaps = [0, 50_000].map(
+    (fromMs): KnownGap => ({
+      cause: 'not_scraped',
+      fromMs,
+      toMs: fromMs + 35_000,
+      series: [{ job: `j${fromMs}` }],
+    }),
+  );
+  assert.deepEqual(gaps.reduce<readonly KnownGap[]>(withGap, []), gaps);
+});
+
+test('a list of too many series keeps their job', () => {
+  const series = Array.from({ length: 5_000 }, (_, i) => ({ __name__: `m${i}`, job: 'otel' }));
+  assert.deepEqual(withGap([], { cause: 'total_restarted', fromMs: 0, toMs: 0, series })[0]?.series, [
+    { job: 'otel' },
+  ]);
+});

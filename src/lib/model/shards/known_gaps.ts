@@ -1,7 +1,7 @@
 /** Pure functions on the cluster's list of known data gaps. docs/design/replication.md has the rules. */
 import { hash } from 'node:crypto';
 import { metricNameLabel } from '../labels/labels.ts';
-import type { Matcher } from '../labels/matcher.ts';
+import { type Matcher, metricNameOf } from '../labels/matcher.ts';
 
 /** The first three causes lose stored samples. With the others, the samples never reached the disk. */
 export type GapCause =
@@ -26,32 +26,42 @@ export interface KnownGap {
   readonly nodes?: readonly string[];
   /** Ascending shard numbers out of `of`. Each includes the shards later split from it. Absent: all shards. */
   readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
-  /** Absent: all series of the shards. */
+  /** Absent: all series of the shards, or for a gap of rules, the results of all rules. */
   readonly series?: readonly GapSeries[];
+  /** Without `series`: the metrics that a backfill has completed. */
+  readonly backfilled?: readonly string[];
 }
 
 /** Beyond these limits, gaps are widened, so that the list stays small and still covers all missing data. */
 export const gapsMax = 64;
-const seriesBytesMax = 6_000;
+const seriesBytesMax = 32_000;
 const shardsMax = 512;
-/** Reports whose ends are this close are about the same event. */
+/** Reports whose ends are further apart are about different events. */
 const sameEventMs = 60_000;
 
 export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
   cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone';
 
+export const isRuleGap = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
+  cause === 'rule_steps' || cause === 'rule_inputs';
+
+const ids = new WeakMap<KnownGap, string>();
+
 /** Derived from the contents, so a gap that changes gets a new ID. */
-export const gapId = ({ cause, fromMs, toMs, nodes, shards, series }: KnownGap): string =>
-  hash('sha256', JSON.stringify([cause, fromMs, toMs, nodes, shards?.numbers, shards?.of, series])).slice(
-    0,
-    8,
-  );
+export function gapId(gap: KnownGap): string {
+  const { cause, fromMs, toMs, nodes, shards, series, backfilled = [] } = gap;
+  const contents = [cause, fromMs, toMs, nodes, shards?.numbers, shards?.of, series, ...backfilled];
+  const id = ids.get(gap) ?? hash('sha256', JSON.stringify(contents)).slice(0, 8);
+  ids.set(gap, id);
+  return id;
+}
 
 export const hasShard = ({ shards }: KnownGap, shard: number): boolean =>
   shards === undefined || shards.numbers.includes(shard % shards.of);
 
 /** Whether a series that passes all the matchers can be among those of the gap. */
-export function maySelect({ series }: KnownGap, matchers: readonly Matcher[]): boolean {
+export function maySelect({ series, backfilled }: KnownGap, matchers: readonly Matcher[]): boolean {
+  if (backfilled?.includes(metricNameOf(matchers) ?? '')) return false;
   const passes = (labels: GapSeries): boolean =>
     matchers.every((one) => !Object.hasOwn(labels, one.name) || one.matches(labels[one.name] as string));
   return series === undefined || series.some(passes);
@@ -106,7 +116,11 @@ export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): r
       return ends.filter((end) => end.fromMs <= end.toMs);
     }
     const isWithin = gap.fromMs >= fromMs && gap.toMs <= toMs;
-    if (gap.cause !== 'rule_steps' || gap.series === undefined || !isWithin) return [gap];
+    if (!isWithin || (gap.cause !== 'rule_steps' && gap.cause !== 'power_lost')) return [gap];
+    if (gap.series === undefined) {
+      const backfilled = [...new Set(gap.backfilled).add(metric)];
+      return [fits(backfilled) ? { ...gap, backfilled } : gap];
+    }
     const series = gap.series.filter((labels) => labels[metricNameLabel] !== metric);
     return series.length === 0 ? [] : [{ ...gap, series }];
   });
@@ -125,12 +139,16 @@ export function withoutDiskOf(gaps: readonly KnownGap[], nodeId: string): readon
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
 
 function covers(wide: KnownGap, gap: KnownGap): boolean {
-  return wide.cause === gap.cause && gapId(joined(wide, gap)) === gapId(wide);
+  const spans = wide.cause === gap.cause && wide.fromMs <= gap.fromMs && wide.toMs >= gap.toMs;
+  return spans && gapId(joined(wide, gap)) === gapId(wide);
 }
 
 function isSameEvent(a: KnownGap, b: KnownGap): boolean {
   if (a.cause !== b.cause) return false;
-  if (Math.abs(a.fromMs - b.fromMs) <= sameEventMs && Math.abs(a.toMs - b.toMs) <= sameEventMs) return true;
+  // The schedules of the targets or rules of one event differ by less than half of its length. Totals restart at instants.
+  const halvesMs = a.cause === 'total_restarted' ? [] : [a, b].map(({ fromMs, toMs }) => (toMs - fromMs) / 2);
+  const nearMs = Math.min(sameEventMs, ...halvesMs);
+  if (Math.abs(a.fromMs - b.fromMs) <= nearMs && Math.abs(a.toMs - b.toMs) <= nearMs) return true;
   return distanceMs(a, b) <= sameEventMs && isSame([a.shards, a.series], [b.shards, b.series]);
 }
 
@@ -162,15 +180,21 @@ function joined(a: KnownGap, b: KnownGap): KnownGap {
   });
 }
 
-/** A series list that is too large is reduced to metric names, or dropped. */
+const fits = (list: readonly unknown[]): boolean => Buffer.byteLength(JSON.stringify(list)) <= seriesBytesMax;
+
+/** A list that is too large keeps fewer labels. Undefined if that does not help. */
+function widened(series: readonly GapSeries[]): readonly GapSeries[] | undefined {
+  for (const kept of [undefined, [metricNameLabel, 'job'], [metricNameLabel], ['job']]) {
+    const texts = new Set(series.map((labels) => JSON.stringify(labels, kept)));
+    const list =
+      kept || texts.size < series.length ? Array.from(texts, (text): GapSeries => JSON.parse(text)) : series;
+    if (!texts.has('{}') && fits(list)) return list;
+  }
+  return undefined;
+}
+
 function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
-  const distinct = (all: readonly GapSeries[]): GapSeries[] => [
-    ...new Map(all.map((labels) => [JSON.stringify(labels), labels])).values(),
-  ];
-  const names = series?.map((labels) => ({ [metricNameLabel]: labels[metricNameLabel] ?? '' }));
-  const fitting = [series, names]
-    .map((all) => all && distinct(all))
-    .find((all) => all !== undefined && Buffer.byteLength(JSON.stringify(all)) <= seriesBytesMax);
+  const fitting = series && widened(series);
   return {
     ...gap,
     fromMs: Math.floor(gap.fromMs),

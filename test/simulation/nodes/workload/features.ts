@@ -22,6 +22,7 @@ export const allFeatures = [
   'restore',
   'bucket',
   'splits',
+  'outages',
 ] as const;
 export type Feature = (typeof allFeatures)[number];
 
@@ -36,9 +37,10 @@ export const retentionMs: number = 3 * dayMs;
 /** Some seeds get few features, because one feature can hide the faults of another. */
 export function drawFeatures(random: Random): Feature[] {
   const share = 0.2 + 0.5 * random.next();
-  // The bucket takes no number of its own, so that known seeds keep their injuries.
+  // These take no number of their own, so that known seeds keep their injuries.
+  const oneIn: Partial<Record<Feature, number>> = { bucket: 4, outages: 5 };
   return allFeatures.filter((one) =>
-    one === 'bucket' ? Math.floor(share * 1e6) % 4 === 0 : random.next() < share,
+    oneIn[one] === undefined ? random.next() < share : Math.floor(share * 1e6) % oneIn[one] === 0,
   );
 }
 
