@@ -36,6 +36,8 @@ export interface AlertmanagerBackendDeps {
   /** Undefined while the node starts. */
   readonly services: () => AlertmanagerParts | undefined;
   readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
+  /** Default true. */
+  readonly partialResponse?: boolean;
   readonly clusterName: string;
   readonly clock: Clock;
   readonly startedAtMs: number;
@@ -50,6 +52,10 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   constructor(deps: AlertmanagerBackendDeps) {
     this.#deps = deps;
+  }
+
+  get partialResponse(): boolean {
+    return this.#deps.partialResponse !== false;
   }
 
   get #parts(): AlertmanagerParts {
@@ -107,7 +113,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     if (copy === 'silences' && cluster.shards.isProvisional && isInEveryQuorum) return;
     throw new CodedError(
       'unavailable',
-      `this node has no contact with a leader, so its copy of the ${copy} may be out of date; query another node, or add partial_response=true to read this copy`,
+      `this node has no contact with a leader, so its copy of the ${copy} may be out of date; query another node`,
     );
   }
 

@@ -348,6 +348,8 @@ export interface AlertmanagerBackend {
   alertGroups(query: AlertsQuery): Promise<unknown>;
   /** Why each active alert has or has not been notified. */
   alertDelivery(query: AlertsQuery): Promise<unknown>;
+  /** Whether a copy that may be out of date is listed by default. */
+  readonly partialResponse: boolean;
   /** Resolves once this node's copy has every acknowledged change. Rejects with `unavailable` if that cannot be confirmed. */
   catchUp(copy: 'silences' | 'notifications'): Promise<void>;
   notifications(query: NotificationsQuery): Promise<unknown>;

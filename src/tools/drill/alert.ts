@@ -107,7 +107,12 @@ export class CanaryAlert {
   async finish(): Promise<number | null> {
     if (this.#renewedMs === undefined) return null;
     const { nowMs, tell } = this.#context;
-    const parameters = { fingerprint: this.#fingerprint ?? '', outcome: 'delivered', limit: '0' };
+    const parameters = {
+      fingerprint: this.#fingerprint ?? '',
+      outcome: 'delivered',
+      limit: '0',
+      partial_response: 'false',
+    };
     const history = this.#options.notify
       ? listOf(await this.#sendToAny(get(`${api}/notifications`, parameters, deadlineMs)))
       : undefined;

@@ -6,7 +6,7 @@ import {
   get,
   isAlertmanagerOnly,
   type Params,
-  request,
+  requestWithHeaders,
 } from './client.ts';
 import { useMay } from './session.ts';
 import type { Cluster } from './types.ts';
@@ -32,6 +32,9 @@ export function useApi<T>(
   });
 }
 
+/** Without a leader, a node can still list its own copy of these. */
+const isCopy = (endpoint: string) => endpoint === 'silences' || endpoint === 'notifications';
+
 /** A GET request to the Alertmanager API, wrapped in Prometheus' envelope. */
 export function useAlertmanager<T>(
   endpoint: string,
@@ -41,17 +44,12 @@ export function useAlertmanager<T>(
   return useQuery({
     queryKey: ['alertmanager', endpoint, params],
     queryFn: async ({ signal }): Promise<Envelope<T>> => {
-      const read = (more: Params): Promise<T> =>
-        request(`${alertmanagerPath}/${endpoint}?${encodeParams({ ...params, ...more })}`, { signal });
-      try {
-        return { data: await read({}) };
-      } catch (error) {
-        // Without a leader, a node lists its own copy of silences and notifications only with
-        // partial_response=true.
-        if (endpoint !== 'silences' && endpoint !== 'notifications') throw error;
-        const warnings = [`This list may be out of date: ${(error as Error).message}`];
-        return { data: await read({ partial_response: 'true' }), warnings };
-      }
+      const query = encodeParams({ ...params, ...(isCopy(endpoint) && { partial_response: 'true' }) });
+      const { body, headers } = await requestWithHeaders<T>(`${alertmanagerPath}/${endpoint}?${query}`, {
+        signal,
+      });
+      const warning = /"(.*)"/.exec(headers.get('warning') ?? '')?.[1];
+      return { data: body, ...(warning && { warnings: [`This list may be out of date: ${warning}`] }) };
     },
     refetchInterval: refreshMs,
     placeholderData: keepPrevious ? keepPreviousData : undefined,

@@ -95,9 +95,17 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
  */
 export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend): void {
   const backend = (request: FastifyRequest): PermittedAlertmanager => withPermit(all, permitOf(request));
-  // This API has no warnings, so a possibly outdated copy is served only on request.
-  const catchUp = async (request: FastifyRequest, copy: 'silences' | 'notifications'): Promise<void> => {
-    if (!Params.of(request).flag('partial_response')) await all.catchUp(copy);
+  // The responses have no field for warnings.
+  const catchUp = async (reply: FastifyReply, copy: 'silences' | 'notifications'): Promise<void> => {
+    const params = Params.of(reply.request);
+    const isAsked = params.text('partial_response') !== undefined;
+    const allowsPartial = isAsked
+      ? params.flag('partial_response')
+      : all.partialResponse && !permitOf(reply.request).refusesPartial;
+    await all.catchUp(copy).catch((error: unknown) => {
+      if (!allowsPartial || !(error instanceof CodedError) || error.code !== 'unavailable') throw error;
+      reply.header('warning', `110 - ${JSON.stringify(error.message)}`);
+    });
   };
   app.get('/status', needs.viewer, async (request, reply) =>
     sendValue(reply, await backend(request).status()),
@@ -118,7 +126,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   });
   app.get('/notifications', needs.viewer, async (request, reply) => {
     const query = notificationsQuery(request);
-    await catchUp(request, 'notifications');
+    await catchUp(reply, 'notifications');
     return sendValue(reply, await backend(request).notifications(query));
   });
   app.post('/alerts', needs.writer, async (request, reply) => {
@@ -131,7 +139,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   });
   app.get('/silences', needs.viewer, async (request, reply) => {
     const params = Params.of(request);
-    await catchUp(request, 'silences');
+    await catchUp(reply, 'silences');
     const silences = (await backend(request).silences(params.all('filter'))) as {
       status: { state: string };
     }[];
@@ -149,7 +157,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   app.get('/silence/:id', needs.viewer, (request, reply) =>
     unlessNotFound(reply, async () => {
       const id = silenceId(request);
-      await catchUp(request, 'silences');
+      await catchUp(reply, 'silences');
       return sendValue(reply, await backend(request).silence(id));
     }),
   );

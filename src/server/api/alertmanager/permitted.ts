@@ -15,7 +15,7 @@ import { ApiError } from '../errors.ts';
 
 export type PermittedAlertmanager = Omit<
   AlertmanagerBackend,
-  'receivers' | 'receiversWithin' | 'reload' | 'catchUp'
+  'receivers' | 'receiversWithin' | 'reload' | 'catchUp' | 'partialResponse'
 >;
 
 interface Alert {

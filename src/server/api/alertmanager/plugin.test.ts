@@ -268,16 +268,19 @@ test('/metrics is served if the server was given metrics', async () => {
   assert.equal(await ask(await alertmanagerServer({}, { metrics }), 'GET', '/metrics'), '200 up 1\n');
 });
 
-test('possibly outdated silences and notifications are listed only with partial_response=true', async () => {
-  const server = await alertmanagerServer({
-    catchUp: (copy) => Promise.reject(new CodedError('unavailable', copy)),
-  });
-  await post(server, '/api/v2/silences', JSON.stringify(silence));
+test('possibly outdated silences and notifications have a Warning header, or fail without partial responses', async () => {
+  const catchUp = (copy: string) => Promise.reject(new CodedError('unavailable', copy));
+  const server = await alertmanagerServer({ catchUp, partialResponse: false });
+  const lenient = await alertmanagerServer({ catchUp });
+  for (const one of [server, lenient]) await post(one, '/api/v2/silences', JSON.stringify(silence));
   for (const [path, copy] of [
     ['silences', 'silences'],
     [`silence/${silenceId}`, 'silences'],
     ['notifications', 'notifications'],
   ]) {
+    const { statusCode, headers } = await lenient.app.inject(`/api/v2/${path}`);
+    assert.deepEqual([statusCode, headers['warning']], [200, `110 - "${copy}"`]);
+    assert.match(await ask(lenient, 'GET', `/api/v2/${path}?partial_response=false`), /^503 /);
     assert.equal(await ask(server, 'GET', `/api/v2/${path}`), `503 "${copy}"\n`);
     assert.match(await ask(server, 'GET', `/api/v2/${path}?partial_response=true`), /^200 /);
     assert.match(
