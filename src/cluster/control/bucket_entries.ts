@@ -48,6 +48,9 @@ interface BucketNode {
   /** Only during a recall, which it pauses. */
   readonly isDiskLow: boolean;
   readonly afterMs: number;
+  /** Both are absent for a node of 0.5.0. */
+  readonly location?: string;
+  readonly startedAtMs?: number | undefined;
 }
 
 export interface BucketEntries {

@@ -273,6 +273,10 @@ export const problemKinds = {
     remedy:
       'Give each cluster its own prefix. If the other cluster is lost or stopped for good, or this one was restored from snapshots, run "torchring cluster bucket adopt".',
   },
+  bucket_mismatch: {
+    title: 'Different buckets',
+    remedy: 'Start every node with the same --storage.bucket.url. If the bucket was copied, first copy what it has gained since.',
+  },
   bucket_not_configured: {
     title: 'Bucket not configured',
     remedy:

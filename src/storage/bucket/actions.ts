@@ -10,7 +10,7 @@ import { ArchivedObjectError } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
-import { Revision } from './revision.ts';
+import { assertOneLocation, Revision } from './revision.ts';
 import { adoptBucket } from './takeover.ts';
 
 type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
@@ -74,6 +74,7 @@ function assertRoomForRecall({ nodes }: BucketState): void {
 /** Several shards have the block if it predates a split. */
 async function discard(parts: BucketParts, state: BucketState, object: string): Promise<Amount> {
   const { objects } = parts;
+  assertOneLocation(parts, state);
   const parsed = parseName(object);
   const found: { revision: Revision; entry: ManifestEntry; kept: ManifestEntry[] }[] = [];
   for (const [shard, { manifest, blocks }] of state.pointers.entries()) {

@@ -2,7 +2,8 @@
 
 import type { BucketPointer } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
-import { longestRetentionMs } from './bucket_state.ts';
+import { refusal } from './bucket_objects.ts';
+import { locationMismatch, longestRetentionMs } from './bucket_state.ts';
 import { assertMayWrite, assertSoleWriter } from './conflict.ts';
 import { type Manifest, type ManifestEntry, newName, type Origin, pointerTo } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
@@ -26,6 +27,12 @@ export function newManifest(
     retentionMs: keptMs(parts, state),
     entries,
   };
+}
+
+/** Throws CodedError `bucket_refused`. */
+export function assertOneLocation({ settings }: BucketParts, state: BucketState): void {
+  const mismatch = locationMismatch(state, settings.location);
+  if (mismatch !== undefined) throw refusal(mismatch);
 }
 
 /** The draft precedes the object, so a listed manifest without one is a conflict. */
@@ -66,10 +73,12 @@ export class Revision {
 
   /** Undefined if the shard has changed meanwhile. After a rejection, the commit may still take effect. */
   async commit(entries: readonly ManifestEntry[]): Promise<Manifest | undefined> {
-    const { raft } = this.#parts;
+    const { raft, view, settings } = this.#parts;
     const { shard, shards } = this.origin;
     const manifest = newManifest(this.#parts, this.#state, this.origin, entries);
     await this.begin();
+    // A member may have got another location during a long upload.
+    if (locationMismatch(view.state.bucket ?? this.#state, settings.location) !== undefined) return undefined;
     await writeDraft(this.#parts, this.origin, manifest);
     // A takeover or a copy also writes first and lists then: either it finds this manifest, or it is noticed here.
     await assertSoleWriter(this.#parts, this.#state, shard);

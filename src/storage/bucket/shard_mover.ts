@@ -1,7 +1,7 @@
 /** One replica's part in moving blocks: it drops the files that the bucket makes redundant, and as the owner commits changes. */
 import type { BucketState } from '../shards/index.ts';
 import type { Block, ShardReader } from '../tsdb/index.ts';
-import { isClaimed, isUnanimous } from './bucket_state.ts';
+import { hasOneLocation, isClaimed, isUnanimous } from './bucket_state.ts';
 import type { ManifestEntry } from './manifest.ts';
 import { OwnerStep } from './owner_step.ts';
 import type { BucketParts } from './parts.ts';
@@ -35,13 +35,14 @@ export class ShardMover {
     return this.#parts.view.owns(this.#store.shard) && this.#change();
   }
 
-  /** Undefined unless the store reflects the committed manifest and all known deletions. */
+  /** Undefined unless the store reflects the committed manifest and all known deletions, and all members use one location. */
   #current(): { readonly state: BucketState; readonly entries: readonly ManifestEntry[] } | undefined {
-    const { view, hosted } = this.#parts;
+    const { view, hosted, settings } = this.#parts;
     const { shard, lastDeletion } = this.#store;
     const [state, entries] = [view.state.bucket, this.#manifests.entriesOf(shard)];
     if (state === undefined || entries === undefined || !view.hasQuorum || !isClaimed(state))
       return undefined;
+    if (!hasOneLocation(state, settings.location)) return undefined;
     const isDivided =
       hosted.store(shard) === this.#store && state.pointers.length === view.table.shards.length;
     this.#manifests.follow(shard);

@@ -22,7 +22,7 @@ import {
   revisionOf,
 } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
-import { keptMs, newManifest, writeDraft } from './revision.ts';
+import { assertOneLocation, keptMs, newManifest, writeDraft } from './revision.ts';
 import { sweepDeletionRecords } from './sweeper.ts';
 
 interface Found {
@@ -136,6 +136,7 @@ async function takeOver(
   isAdoption: boolean,
 ): Promise<readonly BucketPointer[]> {
   const { objects, raft, view, settings, log } = parts;
+  assertOneLocation(parts, before);
   const { revision = 0, isRecalling = false } = before.claim ?? {};
   const claim = {
     revision: revision + 1,

@@ -11,7 +11,7 @@ import { type BucketState, diskReserveBytes, type StoreAction, type StoreLayout 
 import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects, conflictText } from './bucket_objects.ts';
-import { BucketRaft, hasBlocks, isClaimed, isUnanimous } from './bucket_state.ts';
+import { BucketRaft, hasBlocks, isClaimed, isUnanimous, locationMismatch } from './bucket_state.ts';
 import { BucketClient } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { recordDeletion } from './deletion_records.ts';
@@ -174,6 +174,11 @@ export class WorkerBucket {
     return view.table.version > 0 && view.hasQuorum && view.clusterId !== '' ? view.state.bucket : undefined;
   }
 
+  get #mismatch(): string | undefined {
+    const { view, settings } = this.#parts;
+    return view.state.bucket && locationMismatch(view.state.bucket, settings.location);
+  }
+
   async #announce(): Promise<void> {
     const { view, hosted, settings, raft } = this.#parts;
     const state = this.#state;
@@ -183,7 +188,14 @@ export class WorkerBucket {
     const node =
       settings.location === ''
         ? undefined
-        : { retentionMs, hasSizeLimit, isDiskLow, afterMs: settings.afterMs };
+        : {
+            retentionMs,
+            hasSizeLimit,
+            isDiskLow,
+            afterMs: settings.afterMs,
+            location: settings.location,
+            startedAtMs: state.starts.get(view.self),
+          };
     if (JSON.stringify(node) !== JSON.stringify(state.nodes.get(view.self)))
       await raft.change({ type: 'node', nodeId: view.self, node });
   }
@@ -242,7 +254,7 @@ export class WorkerBucket {
   async #keep(): Promise<void> {
     const { view, hosted } = this.#parts;
     const state = this.#state;
-    if (state === undefined || !view.owns(0) || !hosted.isMine(0)) return;
+    if (state === undefined || !view.owns(0) || !hosted.isMine(0) || this.#mismatch !== undefined) return;
     const isNeeded = (one: BucketState): boolean => needsClaim(this.#parts, one);
     if (isNeeded(state)) await claimBucket(this.#parts, isNeeded);
     // The worker that found the conflict may have failed to record it in the bucket.
@@ -349,7 +361,7 @@ export class WorkerBucket {
     if (this.#parts.settings.location === '') return 'off';
     if (state === undefined || !isClaimed(state)) return 'waiting';
     if (state.claim?.isRecalling) return hasBlocks(state) ? 'recalling' : 'recalled';
-    return isUnanimous(state) ? 'active' : 'waiting';
+    return isUnanimous(state) && this.#mismatch === undefined ? 'active' : 'waiting';
   }
 
   #problems(): Problem[] {
@@ -393,6 +405,14 @@ export class WorkerBucket {
     if (state === undefined || own === undefined) return [];
     if (state.claim?.hasConflict)
       return [{ code: 'bucket_refused', severity: 'error', message: conflictText(settings.location) }];
+    if (own.location === settings.location && this.#mismatch !== undefined)
+      return [
+        {
+          code: 'bucket_mismatch',
+          severity: 'warning',
+          message: `No block moves, because ${this.#mismatch}`,
+        },
+      ];
     if (this.#phase() === 'recalling' && (own.isDiskLow || own.hasSizeLimit)) {
       const message = `The recall of blocks waits, because this node has ${own.isDiskLow ? 'little free disk space' : 'a retention size'}`;
       return [{ code: 'bucket_recall_paused', severity: 'warning', message }];

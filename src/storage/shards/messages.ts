@@ -14,6 +14,8 @@ export interface StreamListeners {
 export interface BucketState extends BucketEntries {
   /** The members that have or may get data. */
   readonly members: readonly string[];
+  /** When each living member was started, as gossip tells. */
+  readonly starts: ReadonlyMap<string, number>;
   /** The generation of the Raft group. */
   readonly generation: number;
   readonly lastDeletion: number;

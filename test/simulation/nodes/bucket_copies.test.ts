@@ -1,7 +1,7 @@
 /** A cluster and a copy of its data directories share a bucket. They take turns, each in its own virtual time. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { BucketScene, samplesPerDay as day } from './bucket_scene.ts';
+import { BucketScene, samplesPerDay as day, flags } from './bucket_scene.ts';
 
 const adopt = { type: 'adopt', isConfirmed: true } as const;
 
@@ -131,3 +131,26 @@ for (const isSwept of [false, true])
       await restored.untilProblems();
     });
   });
+
+test('nothing moves while the nodes get the URL of a copied bucket one at a time', () =>
+  BucketScene.run({ nodes: 3, shards: 4 }, async (scene) => {
+    const { bucket, nodes } = scene.cluster;
+    await scene.import([30]);
+    await scene.untilMoved();
+    const [old, keys] = [bucket.objects, [...bucket.objects.keys()]];
+    bucket.objects = new Map(old);
+    for (const [i, node] of nodes.entries()) {
+      await scene.restart({ ...flags, 'storage.bucket.url': 's3://copy' }, node);
+      if (node === nodes.at(-1)) break;
+      await scene.import([20 - 10 * i]);
+      await scene.cluster.pause(30_000);
+      assert.deepEqual([[...old.keys()], [...bucket.objects.keys()]], [keys, keys]);
+      assert.deepEqual(await scene.problems(), ['bucket_mismatch']);
+      await scene.expect((i + 2) * day);
+    }
+    old.clear();
+    await scene.untilMoved();
+    await scene.untilProblems();
+    await scene.expect(3 * day);
+    assert.equal(await scene.verify(), '');
+  }));
