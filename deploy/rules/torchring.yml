@@ -24,6 +24,14 @@ groups:
             {{ with printf "torchring_slow_node_info{member=%q}" $labels.member | query }}{{ . | first | label "evidence" }}.
             {{ . | first | label "remedy" }}{{ end }}
           runbook: docs/troubleshoot/nodes.md#a-node-is-slow
+      - alert: TorchringCertificateExpiring
+        # Once it has expired, TorchringError fires.
+        expr: max by (job, instance) (torchring_node_problem{code="certificate_expiring"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A certificate of Torchring node {{ $labels.instance }} expires soon.
+          runbook: docs/troubleshoot/nodes.md#a-certificate-expires
       - alert: TorchringNoLeader
         expr: count by (job) (torchring_raft_has_leader == 0 unless on (job, instance) torchring_cluster_problem{code="node_demoted"})
         for: 1m
@@ -59,7 +67,7 @@ groups:
           runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress|certificate_expiring"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }

@@ -49,6 +49,21 @@ tests:
               description: "Writes take 1.2 s. Check it."
               runbook: docs/troubleshoot/nodes.md#a-node-is-slow
 
+  - name: a certificate that expires soon
+    input_series:
+      - series: torchring_node_problem{job="torchring", instance="a", code="certificate_expiring", severity="warning"}
+        values: 1x20
+    alert_rule_test:
+      - { eval_time: 20m, alertname: TorchringWarning }
+      - { eval_time: 4m, alertname: TorchringCertificateExpiring }
+      - eval_time: 5m
+        alertname: TorchringCertificateExpiring
+        exp_alerts:
+          - exp_labels: { job: torchring, instance: a, severity: warning }
+            exp_annotations:
+              summary: "A certificate of Torchring node a expires soon."
+              runbook: docs/troubleshoot/nodes.md#a-certificate-expires
+
   - name: a lasting loss of the leader, but not an election
     input_series:
       - series: torchring_raft_has_leader{job="torchring", instance="a"}

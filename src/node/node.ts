@@ -12,7 +12,13 @@ import { DashboardCatalog, WebSettings } from '../server/web/index.ts';
 import { systemUse } from '../services/health/index.ts';
 import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
 import { TargetSpreader } from '../services/limits/index.ts';
-import { InSyncProbe, StallWatch, UsageHistory, usageCall } from '../services/status/index.ts';
+import {
+  type CertificateWatch,
+  InSyncProbe,
+  StallWatch,
+  UsageHistory,
+  usageCall,
+} from '../services/status/index.ts';
 import { metricUseCall, UseCounts } from '../services/usage/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
@@ -32,6 +38,7 @@ import { hasPrometheusData } from './storage/data_directory.ts';
 import { PowerMark } from './storage/power_mark.ts';
 import { version } from './version.ts';
 import { type NodeAccess, wireAccess } from './wiring/access.ts';
+import { watchCertificates } from './wiring/certificates.ts';
 import { clusterOptions } from './wiring/cluster_options.ts';
 import { createContext, type NodeContext } from './wiring/context.ts';
 import { HttpServer } from './wiring/http.ts';
@@ -63,6 +70,7 @@ export class TorchringNode {
   readonly #access: NodeAccess;
   readonly #http: HttpServer;
   readonly #dashboards: DashboardCatalog;
+  readonly #certificates: CertificateWatch;
   readonly #useCounts: UseCounts;
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
@@ -126,6 +134,7 @@ export class TorchringNode {
     };
     this.#access = wireAccess(this.#context, this.#web, { cluster: () => this.#cluster, config });
     this.#http = new HttpServer(api, this.#web, this.#access);
+    this.#certificates = watchCertificates(this.#context, this.#web, config);
   }
 
   /** Rejects with ConfigError or CodedError when the node can't start; nothing is left running then. */
@@ -266,6 +275,7 @@ export class TorchringNode {
   async #apply(config: LoadedConfig): Promise<void> {
     await this.#services?.applier.apply(config);
     this.#cluster?.members.announce({ configHash: config.hash });
+    void this.#certificates.check();
   }
 
   /** Reloads the configuration. If it is invalid, this rejects and the old one stays in force. */
@@ -306,6 +316,7 @@ export class TorchringNode {
     this.#reloader.stop();
     this.#statefulSet?.stop();
     this.#stalls?.stop();
+    this.#certificates.stop();
     this.#spreader?.stop();
     this.#agreement?.stop();
     this.#usage?.stop();

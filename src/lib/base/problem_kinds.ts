@@ -105,6 +105,14 @@ export const problemKinds = {
     title: 'No cluster secret',
     remedy: 'Set --cluster.secret-file or the --cluster.tls-* flags on every node.',
   },
+  certificate_expiring: {
+    title: 'Certificate expires soon',
+    remedy: 'Renew the certificate. Nodes load renewed files without a restart.',
+  },
+  certificate_expired: {
+    title: 'Certificate expired',
+    remedy: 'Renew the certificate, and restart no node until then: open connections still work.',
+  },
   duplicate_node: {
     title: 'Node ID in use',
     remedy: 'Start the new node with a --node.id of its own and an empty data directory.',
@@ -275,7 +283,8 @@ export const problemKinds = {
   },
   bucket_mismatch: {
     title: 'Different buckets',
-    remedy: 'Start every node with the same --storage.bucket.url. If the bucket was copied, first copy what it has gained since.',
+    remedy:
+      'Start every node with the same --storage.bucket.url. If the bucket was copied, first copy what it has gained since.',
   },
   bucket_not_configured: {
     title: 'Bucket not configured',

@@ -37,4 +37,5 @@ export { openListener } from './open_listener.ts';
 export { PeerClient } from './peer_client.ts';
 export { LogThrottle } from './throttled_log.ts';
 export type { ClusterTlsFiles } from './tls_files.ts';
+export { readPems } from './tls_files.ts';
 export { addressInCertificate } from './tls_names.ts';

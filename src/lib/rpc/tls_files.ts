@@ -34,7 +34,7 @@ interface Pems {
 const lookIntervalMs = 30_000;
 
 /** Rejects with the file system's error, or OpenSSL's. */
-async function readPems({ caFile, certFile, keyFile }: ClusterTlsFiles): Promise<Pems> {
+export async function readPems({ caFile, certFile, keyFile }: ClusterTlsFiles): Promise<Pems> {
   const [ca, cert, key] = await Promise.all([caFile, certFile, keyFile].map((file) => readFile(file)));
   const pems = { ca, cert, key } as Pems;
   createSecureContext(pems);

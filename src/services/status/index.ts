@@ -1,3 +1,4 @@
+export { type CertificateSource, CertificateWatch } from './certificates.ts';
 export { ClusterStatus } from './cluster_status.ts';
 export { clusterView, type KnownCluster } from './cluster_view.ts';
 export { watchFullDisks } from './disk_alert.ts';

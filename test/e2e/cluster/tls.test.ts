@@ -1,8 +1,11 @@
 /** CI also runs this file on the newest Node.js, which refuses what older ones only call deprecated. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { Agent, request } from 'undici';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import { until } from '../../../src/lib/base/testing/until.ts';
 import { query } from '../../harness/api.ts';
 import { memberFlags, TestNodes } from '../../harness/nodes.ts';
 import { writeOverDirectStream } from './direct_stream.ts';
@@ -27,4 +30,43 @@ test('a mutual-TLS cluster forms by IP address, also with an IP address as the s
     [...a.logLines(), ...b.logLines()].filter((line) => /DeprecationWarning|ServerName/.test(line)),
     [],
   );
+});
+
+test('a node that cannot join names each expired certificate', async (context) => {
+  const nodes = new TestNodes(context);
+  const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const [cert, key] = [file('expired.pem'), file('server.key')];
+  const files = { cert_file: cert, key_file: key };
+  const inline = { cert: readFileSync(cert, 'utf8'), key_file: key };
+  nodes.file('prometheus.yml', JSON.stringify({ scrape_configs: [{ job_name: 'j', tls_config: inline }] }));
+  const hook = { url: `https://${addresses[1]}/`, http_config: { tls_config: files } };
+  const routing = { route: { receiver: 'r' }, receivers: [{ name: 'r', webhook_configs: [hook] }] };
+  const web = nodes.file('web.yml', JSON.stringify({ tls_server_config: files }));
+  const flags = [
+    ...memberFlags(addresses, 0),
+    `--alertmanager.config.file=${nodes.file('alertmanager.yml', JSON.stringify(routing))}`,
+    `--web.config.file=${web}`,
+    `--cluster.tls-ca-file=${cert}`,
+    `--cluster.tls-cert-file=${cert}`,
+    `--cluster.tls-key-file=${key}`,
+  ];
+  const { address } = await nodes.start({ name: 'a', flags });
+  const dispatcher = new Agent({ connect: { rejectUnauthorized: false } });
+  context.after(() => dispatcher.destroy());
+  const get = async (path: string): Promise<string> =>
+    (await request(`https://${address}${path}`, { dispatcher })).body.text();
+  const status = await until('the status names them', async () => {
+    const text = await get('/api/v1/cluster').catch(() => '');
+    return text.includes('certificate_expired') ? text : undefined;
+  });
+  const metrics = await get('/metrics');
+  for (const [use, source] of [
+    ['cluster', cert],
+    ['web', web],
+    ['client', cert],
+    ['client', 'prometheus j #1'],
+  ]) {
+    assert.ok(status.includes(`The ${use} certificate of ${source} expired at 2020-01-11`), status);
+    assert.ok(metrics.includes(`expiry_timestamp_seconds{use="${use}",source="${source}"} 1578700800`), use);
+  }
 });
