@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
+import { RulesScene } from './rules_scene.ts';
 import { Clients } from './workload/clients.ts';
 import type { Value } from './workload/facts.ts';
 import { configOf, metricName } from './workload/features.ts';
@@ -62,3 +63,25 @@ for (const crash of ['the owner', 'all nodes', 'an owner that was cut off'])
       }),
     );
   });
+
+test('a new owner stores a held sample within a minute, although a deletion hides the interval', () =>
+  RulesScene.run({ ...configOf(['pairs']), nodes: 3, shards: 2 }, async (scene) => {
+    const { cluster } = scene;
+    const clients = new Clients(cluster, ['pairs']);
+    const series = clients.newSeries('pair', '', {}, { shard: 0 });
+    const startMs = scene.nowMs - 15_000;
+    const send = (sender: string, ...seconds: number[]) =>
+      store(
+        clients,
+        seconds.map((second) => [series, [startMs + second * 1000, second]] as const),
+        sender,
+      );
+    await send('a', 0, 4);
+    await scene.node.use(({ admin }) => admin.deleteSeries([metricName], 0, startMs + 5_000));
+    cluster.node(cluster.table.shards[0]?.owner ?? '').kill();
+    await send('a', 8);
+    await send('b', 12);
+    assert.equal((await scene.query(`sum(${metricName})`))?.join(), '8');
+    await cluster.pause(45_000);
+    assert.equal((await scene.query(`sum(${metricName})`))?.join(), '12');
+  }));

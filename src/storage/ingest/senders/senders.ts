@@ -92,6 +92,7 @@ export class Senders {
         read,
         lastDeletion: () => store.bySeries.lastDeletion,
         lastDeletionNumber: () => this.#view.deletions.appliedTo(store),
+        deletions: () => this.#view.deletions.after(0),
         format: () => this.#view.format,
         newNoteId: () => `${this.#deps.clock.nowMs()}/${this.#view.self}/${this.#notes++}`,
       },

@@ -31,6 +31,8 @@ import type { SenderUse } from './sender_uses.ts';
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
 const resumeMs = 10 * 60_000;
+/** The longest wait for silent senders, if a deletion may have removed the samples that show their interval. */
+const afterDeletionMs = 20_000;
 export const sweepMs = 5_000;
 /** How often a sweep also looks for idle series. */
 const idleSweepMs = 60_000;
@@ -68,6 +70,7 @@ interface Stored {
   readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
   readonly lastDeletion: () => DeletionCursor;
   readonly lastDeletionNumber: () => number;
+  readonly deletions?: () => readonly DeletedRange[];
   readonly format?: () => DataFormat;
   readonly newNoteId: () => string;
 }
@@ -202,7 +205,8 @@ export class ShardSenders {
   /** To be called every `sweepMs`. Resolves with the state of each note, by name. It reports the end of a note only once. */
   async sweep(): Promise<Map<string, NoteState>> {
     this.#sweptMs += sweepMs;
-    const states = [...this.#notes].map((note) => [note, this.#stateOf(note)] as const);
+    const deletions = (this.#notes.size > 0 && this.#stored.deletions?.()) || [];
+    const states = [...this.#notes].map((note) => [note, this.#stateOf(note, deletions)] as const);
     // Batches in progress may have released held samples, and may still fail to store them.
     await Promise.allSettled(this.#batches);
     const byName = new Map<string, NoteState>();
@@ -215,14 +219,17 @@ export class ShardSenders {
     return byName;
   }
 
-  #stateOf({ sender, series, times }: HeldNote<Series>): NoteState {
+  #stateOf({ sender, series, times }: HeldNote<Series>, deletions: readonly DeletedRange[]): NoteState {
     let state: NoteState = 'settled';
     for (let at = 0; at < series.length; at++) {
-      const { choice, usedMs } = series[at] as Series;
+      const { choice, usedMs, labels } = series[at] as Series;
       const held = choice.heldAt(sender, times[at] as number);
       if (held === undefined) continue;
       // The last sample may have come just before a sweep.
-      if (choice.expire(held, this.#sweptMs - usedMs - sweepMs)) state = 'resend';
+      const silentMs = this.#sweptMs - usedMs - sweepMs;
+      const isOverdue =
+        silentMs > afterDeletionMs && !held.isStale && followsDeletion(labels, held, deletions);
+      if (choice.expire(held, isOverdue ? Number.POSITIVE_INFINITY : silentMs)) state = 'resend';
       else if (state === 'settled') state = 'held';
     }
     return state;
@@ -452,6 +459,12 @@ export class ShardSenders {
     return { sources: chosen.fill.sources, outcome };
   }
 }
+
+const followsDeletion = (labels: Labels, { timeMs }: Sample, deletions: readonly DeletedRange[]): boolean =>
+  deletions.some(
+    ({ fromMs, toMs, matchers }) =>
+      fromMs <= timeMs && toMs >= timeMs - resumeMs && matchesAll(matchers, labels),
+  );
 
 function requireInTime({ isOverdue }: Write): void {
   if (isOverdue())
