@@ -12,6 +12,7 @@ import {
   seriesWithin,
   summaryAt,
 } from '../../lib/model/index.ts';
+import { recordedLabels } from '../rules/index.ts';
 import type { Evaluations, Outcome } from './evaluations.ts';
 import { mayRead, outputMatchers, type ReplayedRule } from './replayed_rules.ts';
 import { RecordedSeries } from './step_vectors.ts';
@@ -23,6 +24,8 @@ const dayMs = 86_400_000;
 export interface BackfillPlan {
   /** The rule names in dependency order. */
   readonly rules: readonly string[];
+  /** For each rule, the labels of all its results, and whether it is the last of the rules that write its metric. Absent from 0.5.0. */
+  readonly outputs?: readonly { readonly labels: readonly string[]; readonly isLast: boolean }[];
   /** Rules that read their own results, or those of such a rule. */
   readonly circular: readonly string[];
   /** Absent if there are none. */
@@ -52,12 +55,23 @@ function inDependencyOrder(all: readonly ReplayedRule[]): ReplayedRule[] {
   return [...ordered];
 }
 
-export function backfillPlan(all: readonly ReplayedRule[], { warnings }: Evaluations): BackfillPlan {
+export function backfillPlan(all: readonly ReplayedRule[], { warnings, deps }: Evaluations): BackfillPlan {
   const ordered = inDependencyOrder(all);
   const names = (rules: readonly ReplayedRule[]): string[] =>
     rules.flatMap(({ config }) => config.record || []);
+  const running = deps.groups.flatMap((group) => group.rules.map((rule) => recordedLabels(group, rule)));
+  const waiting = Map.groupBy(
+    [...running, ...all.map(({ output }) => output)],
+    ({ metricName }) => metricName,
+  );
+  const outputs = ordered.map(({ output }) => {
+    const others = waiting.get(output.metricName)?.filter((labels) => !labels.equals(output)) ?? [];
+    waiting.set(output.metricName, others);
+    return { labels: Array.from(output, (pair) => pair.join('=')), isLast: others.length === 0 };
+  });
   return {
     rules: names(ordered),
+    outputs,
     circular: names(all.filter((rule) => !ordered.includes(rule))),
     ...(warnings.size > 0 && { warnings: [...warnings] }),
   };

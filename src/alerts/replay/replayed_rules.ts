@@ -1,7 +1,7 @@
 /** The rules of a file, with the schedules and restrictions that they would run with. */
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
-import { AnchoredRegex, Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import { AnchoredRegex, type Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
 import { dropsLabel, selectorsOf } from '../../lib/promql/index.ts';
 import { isCacheable } from '../../query/distributed/index.ts';
 import {
@@ -17,6 +17,7 @@ import {
   type RuleConfig,
   type RuleFileChecks,
   type RuleGroupConfig,
+  recordedLabels,
   scheduleOf,
   selectorsOfOwners,
 } from '../rules/index.ts';
@@ -64,7 +65,6 @@ export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[
   return groups.flatMap((group) =>
     group.rules.map((config, position) => {
       const expr = deps.queries.parse(config.expr);
-      const tenant = group.confinement?.tenant;
       return {
         config,
         group,
@@ -72,12 +72,7 @@ export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[
         schedule: scheduleOf(group, deps.options.defaultIntervalMs),
         queryOffsetMs: group.queryOffsetMs ?? deps.options.defaultQueryOffsetMs,
         selectors: selectorsOf(expr).map(({ matchers }) => matchers),
-        output: Labels.fromRecord({
-          ...group.labels,
-          ...config.labels,
-          ...(tenant && { [tenant.label]: tenant.value }),
-          [metricNameLabel]: config.record,
-        }),
+        output: recordedLabels(group, config),
         isStepwise: isCacheable(expr),
       };
     }),

@@ -136,6 +136,7 @@ export class RuleGroup {
     this.#writer = new ResultWriter(deps.append, deps.clock);
     this.#publishMetrics();
     this.#gaps = new StepGaps({
+      group: this.config,
       intervalMs: this.schedule.intervalMs,
       queryOffsetMs: this.queryOffsetMs,
       startedMs: () => deps.stepInputs?.servingSinceMs() ?? 0,

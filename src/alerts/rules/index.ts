@@ -45,7 +45,7 @@ export {
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
 export { ruleProblems } from './problems.ts';
-export { RecordingRule } from './recording_rule.ts';
+export { RecordingRule, recordedLabels } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
 export type { Rule } from './rule.ts';
 export {

@@ -9,11 +9,22 @@ import {
   metricNameLabel,
 } from '../../lib/model/index.ts';
 import { type EvaluationContext, queryVector } from './alerting_rule.ts';
-import type { RuleConfig } from './config.ts';
+import type { RuleConfig, RuleGroupConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { DuplicateRecordingLabelsError, RuleLimitError } from './errors.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
+
+/** The name and the labels that all results of a recording rule have. */
+export function recordedLabels(group: RuleGroupConfig, { labels, record }: RuleConfig): Labels {
+  const tenant = group.confinement?.tenant;
+  return Labels.fromRecord({
+    ...group.labels,
+    ...labels,
+    ...(tenant && { [tenant.label]: tenant.value }),
+    [metricNameLabel]: record,
+  });
+}
 
 export class RecordingRule {
   readonly type = 'recording';

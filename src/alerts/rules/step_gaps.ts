@@ -1,7 +1,8 @@
 /** Reports the steps that a group's rules skipped, or filled in from inputs that later proved incomplete. */
 import { type KnownGap, metricNameLabel, missedBetween } from '../../lib/model/index.ts';
 import { alertsForStateMetric, alertsMetric } from './alerting_rule.ts';
-import { RecordingRule } from './recording_rule.ts';
+import type { RuleGroupConfig } from './config.ts';
+import { RecordingRule, recordedLabels } from './recording_rule.ts';
 import type { Rule } from './rule.ts';
 import type { VectorSample } from './types.ts';
 
@@ -11,6 +12,7 @@ const backlogMs = 5 * 60_000;
 const toleranceShare = 1e-9;
 
 interface Options {
+  readonly group: RuleGroupConfig;
   readonly intervalMs: number;
   readonly queryOffsetMs: number;
   /** When this node began to evaluate rules. */
@@ -84,10 +86,10 @@ export class StepGaps {
   }
 
   #report(cause: KnownGap['cause'], rule: Rule, { fromMs, toMs }: Pick<KnownGap, 'fromMs' | 'toMs'>): void {
-    const { queryOffsetMs, report } = this.#options;
+    const { group, queryOffsetMs, report } = this.#options;
     const series =
       rule instanceof RecordingRule
-        ? [{ [metricNameLabel]: rule.name }]
+        ? [recordedLabels(group, rule.config).toRecord()]
         : [alertsMetric, alertsForStateMetric].map((name) => ({
             [metricNameLabel]: name,
             alertname: rule.name,

@@ -159,7 +159,7 @@ function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {
     params.checkForm();
     const [fromMs, toMs] = [params.requiredTimeMs('start'), params.requiredTimeMs('end')];
     if (fromMs > toMs) throw new ApiError('bad_data', 'end timestamp must not be before start time');
-    const range = { fromMs, toMs, metric: params.text('metric') };
+    const range = { fromMs, toMs, metric: params.text('metric'), labels: params.all('label') };
     await committed(started(node).gaps.change((gaps) => withoutFilled(gaps, range)));
     return reply.code(204).send();
   });

@@ -144,6 +144,25 @@ test('after a power cut, a backfill ends the warnings of a rule whose inputs wer
   });
 });
 
+test('a backfill leaves the gap of another rule with the same name', () => {
+  const groups = ['a', 'b'].map((slo) => ({
+    name: slo,
+    interval: '10s',
+    rules: [{ record: 'ratio', expr: 'vector(1)', labels: { slo } }],
+  }));
+  return RulesScene.run({ rules: JSON.stringify({ groups }) }, async (scene) => {
+    const startMs = scene.nowMs;
+    await scene.cluster.pause(20_000);
+    await outage(scene);
+    await scene.backfill(groups.slice(0, 1), startMs, scene.nowMs);
+    await scene.cluster.pause(1_000);
+    assert.equal(await warnings(scene, 'ratio{slo="a"}[1h]'), '');
+    assert.match(await warnings(scene, 'ratio{slo="b"}[1h]'), /rule results are missing/);
+    await scene.backfill(groups.slice(1), startMs, scene.nowMs);
+    assert.deepEqual(scene.node.services?.gaps.list, []);
+  });
+});
+
 /** A node keeps the samples that it has handed off for as long as a query may read them. */
 const limits = { samplesMax: 1e6, timeoutMs: 2 * minuteMs, lookbackMs: 5 * minuteMs };
 

@@ -125,8 +125,14 @@ export class RulesScene {
     const send: NodeConnection['send'] = async ({ path, body = new Uint8Array() }) => {
       if (path.endsWith('/transfer')) return { status: 200, body: await this.node.transfer(body.slice()) };
       if (path.includes('/gaps/filled?')) {
-        const { start, end, metric } = Object.fromEntries(new URLSearchParams(path.split('?')[1]));
-        const range = { fromMs: Number(start) * 1000, toMs: Number(end) * 1000, metric };
+        const params = new URLSearchParams(path.split('?')[1]);
+        const { start, end, metric } = Object.fromEntries(params);
+        const range = {
+          fromMs: Number(start) * 1000,
+          toMs: Number(end) * 1000,
+          metric,
+          labels: params.getAll('label'),
+        };
         await this.node.use(({ gaps }) => gaps.change((known) => withoutFilled(known, range)));
         return { status: 204, body };
       }

@@ -31,10 +31,24 @@ export async function backfillRules(given: ReplayedFile, session: Session): Prom
     `Backfilling ${counted(plan.rules.length, 'rule')} from ${shownTime(since)}${note} to ${shownTime(file.until)}\n`,
   );
   let isComplete = plan.circular.length === 0;
+  const unfilled = new Set<string>();
   for (const [index, name] of plan.rules.entries()) {
     progress.begin(`${name} (${index + 1} of ${plan.rules.length})`, file.until - since);
-    if (!(await backfillRule({ ...file, reachesPresent: given.until > nowMs }, index, name, session)))
-      isComplete = false;
+    const outcome = await backfillRule(
+      { ...file, reachesPresent: given.until > nowMs },
+      index,
+      name,
+      session,
+    );
+    if (outcome === 'failed') isComplete = false;
+    if (outcome !== 'filled') {
+      unfilled.add(name);
+      continue;
+    }
+    const { labels, isLast = true } = plan.outputs?.[index] ?? {};
+    const filled = { fromMs: since, toMs: file.until, metric: name };
+    const isWhole = isLast && !unfilled.has(name);
+    await reportFilled(client, isWhole ? filled : { ...filled, labels }, (text) => progress.say(text));
   }
   return isComplete;
 }
@@ -45,7 +59,7 @@ async function backfillRule(
   index: number,
   name: string,
   { client, progress, out }: Session,
-): Promise<boolean> {
+): Promise<'filled' | 'lacksInputs' | 'failed'> {
   let { since } = file;
   const showProgress = (): void => progress.update(Math.min(since, file.until) - file.since, samples);
   const writer = client.writer({ onProgress: showProgress });
@@ -87,9 +101,6 @@ async function backfillRule(
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
   // A power failure costs the inputs a second at most, which leaves no step without its result.
   const powerLost = describeGap({ cause: 'power_lost' });
-  if (failed === 0 && [...warnings].every((text) => text.includes(powerLost)))
-    await reportFilled(client, { fromMs: file.since, toMs: file.until, metric: name }, (text) =>
-      progress.say(text),
-    );
-  return failed === 0;
+  if (failed > 0) return 'failed';
+  return [...warnings].every((text) => text.includes(powerLost)) ? 'filled' : 'lacksInputs';
 }

@@ -101,10 +101,21 @@ export interface FilledRange {
   readonly fromMs: number;
   readonly toMs: number;
   readonly metric?: string | undefined;
+  /** As `name=value`. If there are any, only the metric's rule with exactly these labels was backfilled. */
+  readonly labels?: readonly string[] | undefined;
 }
 
 export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): readonly KnownGap[] {
-  const { fromMs, toMs, metric } = filled;
+  const { fromMs, toMs, metric, labels = [] } = filled;
+  const isFilled = (series: GapSeries): boolean =>
+    series[metricNameLabel] === metric &&
+    (labels.length === 0 ||
+      isSame(
+        Object.entries(series)
+          .map((pair) => pair.join('='))
+          .sort(),
+        labels.toSorted(),
+      ));
   const left = gaps.flatMap((gap): KnownGap[] => {
     if (gap.toMs < fromMs || gap.fromMs > toMs) return [gap];
     if (metric === undefined) {
@@ -119,9 +130,9 @@ export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): r
     if (!isWithin || (gap.cause !== 'rule_steps' && gap.cause !== 'power_lost')) return [gap];
     if (gap.series === undefined) {
       const backfilled = [...new Set(gap.backfilled).add(metric)];
-      return [fits(backfilled) ? { ...gap, backfilled } : gap];
+      return [labels.length === 0 && fits(backfilled) ? { ...gap, backfilled } : gap];
     }
-    const series = gap.series.filter((labels) => labels[metricNameLabel] !== metric);
+    const series = gap.series.filter((one) => !isFilled(one));
     return series.length === 0 ? [] : [{ ...gap, series }];
   });
   return withinLimit(left);
