@@ -40,14 +40,25 @@ const spaceLimitsAt = (isFair: boolean): typeof spaceLimits => (isFair ? spaceLi
 
 const sizeOf = ({ key, payload }: KeyedEntry): number => key.length + payload.length;
 
+interface ConsumerFields {
+  readonly of: 'payload' | 'key';
+  readonly fields: readonly (string | number)[];
+  /** The field with the key of an alert group. If the group is a team's, its owner is the consumer instead. */
+  readonly groupKey?: string | number;
+}
+
+/**
+ * A team's group keys start with its ID, such as `tenant:eu:user:shop/`, in which the owner comes last. All others start
+ * with `{`. Teams exist only from cluster version 0.6, so members of earlier releases evict alike.
+ */
+const teamOwner = /^(?:tenant:[^:/]*:)?(\w+:[^:/]*)\//;
+
 /** For the spaces that users can fill: the fields of the JSON payload, or of the JSON key, that name an entry's consumer. */
-const consumerFields: Partial<
-  Record<EntrySpace, { of: 'payload' | 'key'; fields: readonly (string | number)[] }>
-> = {
-  notification: { of: 'key', fields: [0] },
+const consumerFields: Partial<Record<EntrySpace, ConsumerFields>> = {
+  notification: { of: 'key', fields: [0], groupKey: 3 },
   alert: { of: 'payload', fields: [8] },
   rule: { of: 'payload', fields: ['holder'] },
-  history: { of: 'payload', fields: ['receiver'] },
+  history: { of: 'payload', fields: ['receiver'], groupKey: 'groupKey' },
   session: { of: 'payload', fields: ['identity'] },
   // The outcome is part of the consumer, so that failed requests do not evict the same user's changes.
   audit: { of: 'payload', fields: ['user', 'outcome'] },
@@ -56,10 +67,11 @@ const consumerFields: Partial<
 const decoder = new TextDecoder();
 
 export function consumerOfEntry(space: EntrySpace, { key, payload }: KeyedEntry): string {
-  const { of, fields = [] } = consumerFields[space] ?? {};
+  const { of, fields = [], groupKey } = consumerFields[space] ?? {};
   try {
     const value = JSON.parse(of === 'key' ? key : decoder.decode(payload));
-    return JSON.stringify(fields.map((field) => value[field]));
+    const owner = groupKey === undefined ? undefined : teamOwner.exec(value[groupKey])?.[1];
+    return owner ?? JSON.stringify(fields.map((field) => value[field]));
   } catch {
     // The state machine must accept any entry.
     return '';

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BoundedSpace, spaceLimits } from '../../../src/cluster/control/bounded_space.ts';
 import { MatchType, type RuleAuthor } from '../../../src/lib/model/index.ts';
 import { RulesScene } from './rules_scene.ts';
 
@@ -68,6 +69,37 @@ test('editors with equal selectors share a configuration, which others cannot to
       ]);
     }),
   ));
+
+test('an editor who fills the notification log or history through many receivers and tenants evicts only their own entries', () =>
+  RulesScene.run({ flags }, async (scene) => {
+    await scene.node.use(async ({ teamEditor, alerts }) => {
+      for (const team of ['shop', 'bank'])
+        await teamEditor.save({ ...editor([team, team]), tenant: 'eu' }, files(team));
+      await alerts.post(
+        ['shop', 'bank', 'bank'].map((team, i) => ({ labels: { alertname: `A${i}`, team, tenant: 'eu' } })),
+      );
+    });
+    await scene.cluster.pause(45_000);
+    for (const name of ['notification', 'history'] as const) {
+      const entries = [...(scene.node.cluster?.raft.keyed(name).entries() ?? [])];
+      const { shop: [model] = [], others = [] } = Object.groupBy(entries, ({ payload }) =>
+        Buffer.from(payload).includes('group:shop') ? 'shop' : 'others',
+      );
+      assert.ok(model !== undefined && others.length > 2);
+      const space = new BoundedSpace(name);
+      for (const entry of others) space.put(entry, true);
+      const payload = Buffer.from(model.payload).toString();
+      for (let i = 0; i < spaceLimits[name].entries; i++) {
+        const moved = (text: string) => text.replaceAll('tenant:eu', `tenant:t${i}`);
+        const key = name === 'history' ? `${i}` : moved(model.key);
+        space.put({ ...model, key, payload: Buffer.from(moved(payload)) }, true);
+      }
+      assert.deepEqual(
+        others.filter(({ key }) => !space.get(key)).map(({ key }) => key),
+        [],
+      );
+    }
+  }));
 
 test('nothing is stored while the cluster may have nodes of the previous release', () =>
   RulesScene.run({ flags: { ...flags, 'cluster.hold-version': 'true' } }, (scene) =>

@@ -44,6 +44,7 @@ export function additionOf(stored: TeamConfig, owner: Pick<Team, 'id' | 'scope' 
   const numbers = stored.routeNumbers.values();
   const renamed = (own: Route): Route => ({
     ...own,
+    // The Raft state finds the owner of a notification's entries by this prefix.
     key: `${team.id}/${numbers.next().value}`,
     receiver: qualified(own.receiver),
     muteTimeIntervals: own.muteTimeIntervals.map(qualified),
