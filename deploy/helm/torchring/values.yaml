@@ -87,6 +87,13 @@ alertmanager:
   config: {}
   # A Secret with the key `alertmanager.yml`, instead of `config`.
   existingSecret: ""
+  # Lets tenants and editors with selectors store their own receivers and routes. See docs/use/team-receivers.md.
+  teams:
+    enabled: false
+    # The hosts that their receivers may reach, such as hooks.slack.com, "*.example.com" or 10.1.2.0/24:587.
+    allowedHosts: []
+    # The routes of alertmanager.yml also get the alerts of teams that have their own.
+    continue: true
 
 # Lets editors save dashboards in the cluster. Without `access`, every client may.
 dashboardsApi:

@@ -42,6 +42,29 @@ test('the chart has ports for any number of workers', { skip: skipWithoutService
   }
 });
 
+test('the chart lets teams store receivers and dashboards only if its values say so', {
+  skip: skipWithoutServices,
+}, () => {
+  const args = (values: string): string[] =>
+    rendered('statefulset', `--set=${values}`).template.spec.containers[0].args.filter((one: string) =>
+      /teams|dashboards-api/.test(one),
+    );
+  // `helm upgrade --reuse-values` from an earlier chart has no defaults for these.
+  assert.deepEqual(args('alertmanager.teams=null,dashboardsApi=null'), []);
+  assert.deepEqual(args('alertmanager.teams.enabled=true,alertmanager.teams.continue=null'), [
+    '--alertmanager.teams.enable',
+  ]);
+  assert.deepEqual(args('dashboardsApi.enabled=true'), ['--web.enable-dashboards-api']);
+  assert.deepEqual(
+    args('alertmanager.teams.allowedHosts={*.test,[::1]:25},alertmanager.teams.continue=false'),
+    [
+      '--alertmanager.teams.allowed-host=*.test',
+      '--alertmanager.teams.allowed-host=[::1]:25',
+      '--alertmanager.teams.continue=false',
+    ],
+  );
+});
+
 test('a node warns when it has too few ports for its workers', () => {
   const warnings = (workers: number) =>
     flagsOf(`--workers=${workers} --cluster.worker-ports=7947-7954`).notYetEffective.join();

@@ -111,6 +111,18 @@ spec:
             - {{ printf "--operator.dashboard-selector=%s" . | quote }}
             {{- end }}
             {{- end }}
+            {{- with .Values.alertmanager.teams }}
+            {{- if .enabled }}
+            - --alertmanager.teams.enable
+            {{- end }}
+            {{- /* Stored configurations stay in use without `enabled`, and still need these. */}}
+            {{- range .allowedHosts }}
+            - {{ printf "--alertmanager.teams.allowed-host=%s" . | quote }}
+            {{- end }}
+            {{- if not (dig "continue" true .) }}
+            - --alertmanager.teams.continue=false
+            {{- end }}
+            {{- end }}
             {{- if (.Values.dashboardsApi).enabled }}
             - --web.enable-dashboards-api
             {{- end }}
