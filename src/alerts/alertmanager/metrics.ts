@@ -4,6 +4,7 @@ import { Counter, Gauge, Histogram, type Registry } from '../../lib/base/index.t
 export interface AlertmanagerMetrics {
   readonly notifications: Counter<'integration'>;
   readonly notificationsFailed: Counter<'integration' | 'reason'>;
+  readonly teamNotifications: Counter<'outcome'>;
   readonly requests: Counter<'integration'>;
   readonly requestsFailed: Counter<'integration'>;
   readonly latency: Histogram<'integration'>;
@@ -29,6 +30,12 @@ export function createAlertmanagerMetrics(registry: Registry): AlertmanagerMetri
       name: 'alertmanager_notifications_failed_total',
       help: 'Notifications that failed after all retries.',
       labelNames: ['integration', 'reason'],
+      registers,
+    }),
+    teamNotifications: new Counter({
+      name: 'torchring_alertmanager_team_notifications_total',
+      help: "Notifications to teams' own receivers that were delivered, or failed after all retries.",
+      labelNames: ['outcome'],
       registers,
     }),
     requests: new Counter({

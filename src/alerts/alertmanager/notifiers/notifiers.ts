@@ -68,6 +68,8 @@ export interface Retries {
 /** Each target has its own connections, so one that hangs delays no other. */
 interface Target extends ConfiguredNotifier {
   readonly guard: TeamGuard | undefined;
+  /** Undefined for a team's receiver: admins are paged on Alertmanager's metrics, and cannot repair it. */
+  readonly metrics: AlertmanagerMetrics | undefined;
   readonly client: PostClient;
   readonly throttle: Throttle;
   readonly senders: Senders;
@@ -103,6 +105,7 @@ export class Notifiers {
         ...each,
         settings,
         guard,
+        metrics: team ? undefined : deps.metrics,
         client: createPostClient(each.config.httpConfig ?? config.global.httpConfig, guard?.allowedHosts),
         throttle: before?.throttle ?? new Throttle(),
         retryTurn: Promise.resolve(),
@@ -142,7 +145,7 @@ export class Notifiers {
     receiverData: Record<string, string> = {},
     retries?: Retries,
   ): Promise<NotifyFailure | undefined> {
-    const { clock, metrics, log } = this.#deps;
+    const { clock, log } = this.#deps;
     const { integration, receiver, groupKey } = request.intent;
     const target = this.#targetOf(request.intent);
     if (target === undefined) {
@@ -150,7 +153,7 @@ export class Notifiers {
       log.warn({ receiver, integration, groupKey }, `Dropped a notification: ${message}`);
       return { reason: 'contextCanceled', message };
     }
-    metrics?.notifications.inc({ integration });
+    target.metrics?.notifications.inc({ integration });
     const deadline = new Deadline(clock, request.deadlineMs - clock.nowMs());
     let failure: NotifyFailure | undefined;
     this.#activeCount++;
@@ -181,11 +184,19 @@ export class Notifiers {
       this.#activeCount--;
       if (this.#closed.signal.aborted) await this.close();
     }
-    if (failure === undefined) return undefined;
+    if (failure === undefined) {
+      this.#countOutcome(target, undefined);
+      return undefined;
+    }
     const late = deadline.signal.aborted && failure.reason === 'other';
     const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
-    if (reason !== 'contextCanceled') metrics?.notificationsFailed.inc({ integration, reason });
+    if (reason !== 'contextCanceled') this.#countOutcome(target, reason);
     return { reason, message: `${integration}: ${failure.message}` };
+  }
+
+  #countOutcome({ guard, metrics, integration }: Target, reason: FailureReason | undefined): void {
+    if (guard) this.#deps.metrics?.teamNotifications.inc({ outcome: reason ? 'failed' : 'delivered' });
+    if (reason) metrics?.notificationsFailed.inc({ integration, reason });
   }
 
   /** One attempt for the leader. Resolves with false if this node lacks the integration. Rejects with NotifyError. */
@@ -267,12 +278,12 @@ export class Notifiers {
 
   /** Returns the function that makes one attempt. */
   async #sender(
-    { notifier, config, client, throttle, guard }: Target,
+    { notifier, config, client, throttle, guard, metrics }: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
   ): Promise<() => Promise<void>> {
-    const { clock, metrics, log } = this.#deps;
+    const { clock, log } = this.#deps;
     const { integration, receiver, groupKey, routeLabelTemplates } = intent;
     const templates = guard?.templates() ?? this.#templates;
     const context = { ...this.#deps, templates, allowedHosts: guard?.allowedHosts, signal, receiverData };
@@ -315,6 +326,7 @@ const initialized = new WeakSet<AlertmanagerMetrics>();
 function initializeMetrics(metrics: AlertmanagerMetrics): void {
   if (initialized.has(metrics)) return;
   initialized.add(metrics);
+  for (const outcome of ['delivered', 'failed']) metrics.teamNotifications.inc({ outcome }, 0);
   for (const integration of notifiersByName.keys()) {
     for (const counter of [metrics.notifications, metrics.requests, metrics.requestsFailed])
       counter.inc({ integration }, 0);

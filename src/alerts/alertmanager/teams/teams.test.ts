@@ -4,9 +4,10 @@ import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
-import { CodedError, seededRandom, silentLogger, systemClock } from '../../../lib/base/index.ts';
+import { CodedError, Registry, seededRandom, silentLogger, systemClock } from '../../../lib/base/index.ts';
 import { Labels, MatchType } from '../../../lib/model/index.ts';
 import { parseAlertmanagerConfig } from '../config.ts';
+import { createAlertmanagerMetrics } from '../metrics.ts';
 import { Notifiers } from '../notifiers/notifiers.ts';
 import { teamHosts } from '../notifiers/team_guard.ts';
 import { Timeline } from '../testing/timeline.ts';
@@ -154,20 +155,21 @@ async function listen(context: TestContext, listener: RequestListener): Promise<
   return (server.address() as AddressInfo).port;
 }
 
+const depsFor = (hosts: string[], clock = systemClock) => ({
+  clock,
+  random: seededRandom(1),
+  log: silentLogger,
+  externalUrl: '',
+  teamHosts: teamHosts(hosts),
+});
+
 /** Resolves with the error of one attempt, or with "sent". */
 async function send(integrations: string, hosts: string[], alerts = 1, clock = systemClock): Promise<string> {
   const config = merged(parse(text(integrations)), true);
   const timeline = new Timeline(config);
   timeline.push(...Array.from({ length: alerts }, (_, i) => alert(`${i}`, 'shop')));
   timeline.pass(6_000);
-  const deps = {
-    clock,
-    random: seededRandom(1),
-    log: silentLogger,
-    externalUrl: '',
-    teamHosts: teamHosts(hosts),
-  };
-  const notifiers = new Notifiers(config, deps);
+  const notifiers = new Notifiers(config, depsFor(hosts, clock));
   const { request } = timeline.deliveries[0] ?? assert.fail('nothing was routed');
   return notifiers
     .attempt(request, new AbortController().signal, {})
@@ -208,6 +210,27 @@ test('an error does not repeat the secrets that a service echoes', async (contex
     await send(`webhook_configs: [{${settings}}]`, ['127.0.0.1']),
     /404: Cannot POST <secret> as Basic <secret>$/,
   );
+});
+
+test("a team's notifications are counted apart from those that the admin is paged on", async (context) => {
+  const port = await listen(context, ({ url }, response) => response.writeHead(Number(url?.slice(1))).end());
+  const hooks = [200, 403, 404].map((status) => `{url: "http://127.0.0.1:${port}/${status}"}`);
+  const config = merged(parse(text(`webhook_configs: [${hooks}]`)), true);
+  const timeline = new Timeline(config);
+  timeline.push(alert('a', 'shop'));
+  timeline.pass(6_000);
+  const registry = new Registry();
+  const notifiers = new Notifiers(config, {
+    ...depsFor(['127.0.0.1']),
+    metrics: createAlertmanagerMetrics(registry),
+  });
+  context.after(() => notifiers.close());
+  for (const { request } of timeline.deliveries)
+    await notifiers.notify({ ...request, deadlineMs: Date.now() + 60_000 }, new AbortController().signal);
+  assert.deepEqual((await registry.metrics()).match(/^\w\S+ [1-9].*/gm), [
+    'torchring_alertmanager_team_notifications_total{outcome="delivered"} 1',
+    'torchring_alertmanager_team_notifications_total{outcome="failed"} 2',
+  ]);
 });
 
 test('the templates of a notification share a limit of time and of output, which the default ones fit', async (context) => {
