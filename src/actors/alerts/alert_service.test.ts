@@ -14,6 +14,7 @@ import {
 import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { silentLogger } from '../../lib/base/index.ts';
+import { until } from '../../lib/base/testing/until.ts';
 import { NodeLink } from '../../lib/runtime/index.ts';
 import { DeterministicScheduler, MemoryNetwork, testWorld } from '../../lib/runtime/testing/index.ts';
 import { AlertService } from './alert_service.ts';
@@ -302,6 +303,30 @@ test('retries continue across a reload, which is not counted as a failure', asyn
   assert.deepEqual(statuses, [503, 200]);
   assert.doesNotMatch(await world.registry.metrics(), /notifications_failed_total.* 1/);
   service.configure(undefined);
+});
+
+test("a failing receiver is an error only while it is the admin's", async (context) => {
+  const server = createServer((_, response) => response.writeHead(404).end());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => server.close());
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const receiver = receiverConfig('r', [webhookConfig({ url })]);
+  const world = new World();
+  const service = world.node('a');
+  context.after(() => service.configure(undefined));
+  const severityWith = (only: typeof receiver) => {
+    service.configure({ ...config, route: { ...config.route, receiver: only.name }, receivers: [only] });
+    return service.problems()[0]?.severity;
+  };
+  assert.equal(severityWith(receiver), undefined);
+  world.elect('a');
+  await world.post(service);
+  await world.scheduler.runFor(40_000);
+  await until('the notification has failed', () => service.problems().length > 0);
+  const team = { id: 'user:shop', scope: [], isExclusive: false, templateFiles: [], secrets: [] };
+  assert.equal(severityWith(receiver), 'error');
+  assert.equal(severityWith({ ...receiver, team }), 'warning');
+  assert.equal(severityWith({ ...receiver, team, name: 'renamed' }), 'warning');
 });
 
 test('without a leader a post ends with an error before its deadline, and leaves no timer', async () => {

@@ -347,12 +347,12 @@ export class AlertService {
   /** Only the node that sends notifications reports failures, because only it sees them end. */
   problems(): Problem[] {
     if (this.#actor === undefined) return [];
-    const ofTeams = this.#dispatching?.config.receivers.filter(({ team }) => team) ?? [];
+    const ofAdmin = this.#dispatching?.config.receivers.filter(({ team }) => !team) ?? [];
     const failing = this.#failures.list().map(
       ({ destination, reason }): Problem => ({
         code: 'notifications_failing',
-        // A team's mistake does not impair the cluster.
-        severity: ofTeams.some(({ name }) => destination.startsWith(`${name} (`)) ? 'warning' : 'error',
+        // Neither a team's receiver nor a deleted one impairs the cluster.
+        severity: ofAdmin.some(({ name }) => destination.startsWith(`${name} (`)) ? 'error' : 'warning',
         message: `Notifications to the receiver ${destination} fail: ${reason}`,
       }),
     );
