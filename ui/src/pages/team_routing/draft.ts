@@ -115,7 +115,7 @@ export function draftOf(config: Config, receiver: Receiver): Draft | undefined {
   };
 }
 
-/** A new route continues, so that it cannot hide alerts from a receiver that is added later. */
+/** A new route continues, and precedes those that do not, so that no route hides alerts from another. */
 export function withReceiver(config: Config | undefined, { name, kind, settings, matchers }: Draft): Config {
   const next: Config = structuredClone(config) ?? { route: { receiver: name }, receivers: [] };
   const filled = Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
@@ -124,11 +124,12 @@ export function withReceiver(config: Config | undefined, { name, kind, settings,
   const route = simpleRoute(next, name);
   if (!matchers || matchers === matchersText(route)) return next;
   if (route) route.matchers = [matchers];
-  else
-    next.route.routes = [
-      ...(next.route.routes ?? []),
-      { matchers: [matchers], receiver: name, continue: true },
-    ];
+  else {
+    const routes = next.route.routes ?? [];
+    const firstFinal = routes.findIndex((one) => !one['continue']);
+    const added = { matchers: [matchers], receiver: name, continue: true };
+    next.route.routes = routes.toSpliced(firstFinal < 0 ? routes.length : firstFinal, 0, added);
+  }
   return next;
 }
 
