@@ -61,6 +61,9 @@ async function writeOrders(node: TestNode): Promise<void> {
     add('shop', '200', Math.max(0, minute - 30) * 498);
     add('bank', '500', minute * 1000);
   }
+  // An SLO of the same name with a wider budget must not distort what the dashboard shows as achieved.
+  const namesake = { team: 'shop', env: 'test', sloth_service: 'shop', sloth_slo: 'orders' };
+  builder.add(Labels.fromRecord({ __name__: 'slo:error_budget:ratio', ...namesake }), Date.now(), 0.1);
   assert.equal((await write(node, builder)).status, 204);
 }
 
