@@ -69,5 +69,9 @@ function misfit(
   const canBeAdded =
     new Set(missing.map(String)).size === 1 && missing.flat().every(({ type }) => type === MatchType.Equal);
   if (canBeAdded) return undefined;
-  return `the expression drops ${dropped.join(' and ')}, which the group's selectors ${scopeText(writes)} need; keep the label with "by", or set it in the rule's labels`;
+  // Some rules of an SLO are constants, which no "by" can give a label.
+  const advice = labels['sloth_id']
+    ? "set it in the SLO's labels"
+    : `keep the label with "by", or set it in the rule's labels`;
+  return `the expression drops ${dropped.join(' and ')}, which the group's selectors ${scopeText(writes)} need; ${advice}`;
 }

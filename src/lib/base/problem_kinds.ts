@@ -368,7 +368,8 @@ export const problemKinds = {
   },
   notifications_failing: {
     title: 'Notifications failing',
-    remedy: 'Check the receiver and its credentials; "torchring alertmanager test-receiver" tries it.',
+    remedy:
+      'Check the receiver and its credentials; "torchring alertmanager test-receiver" tries it, or for a team the Routing page.',
   },
   external_alertmanager_failing: {
     title: 'External Alertmanager failing',

@@ -403,6 +403,7 @@ test("the status names a rule that no longer fits its owner's selectors, before 
   assert.match(await statusWith('{team=~"shop.*"}'), dropsTeam);
   assert.equal(await statusWith('{team="store"}'), '');
   assert.match(await statusWith('{team="bank"}', '{team="shop"}'), dropsTeam);
+  assert.match(await save({ sloth_id: 'shop-orders' }), /need; set it in the SLO's labels/);
   await save({ team: 'shop' });
   assert.equal(api.status, '');
   assert.match(await statusWith('{team="store"}'), /"A": its name or labels are outside/);
