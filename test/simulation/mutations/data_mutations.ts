@@ -44,7 +44,7 @@ export const dataMutations: readonly Mutation[] = [
   broken('hands off nothing', handOver('await this.#send(store, isOver);', ';')),
   broken(
     'hands off within the out-of-order window only',
-    inSource('storage/replication/inbound_stream')('{ bypassOutOfOrder: true }', '{}'),
+    inSource('storage/replication/inbound_stream')('bypassOutOfOrder: this.#isHandoff,', ''),
   ),
   broken('syncs no blocks', sync('await this.#route.sendBlock(copy);', '')),
   broken('syncs no head', sync('await this.#sendHead();', '')),
