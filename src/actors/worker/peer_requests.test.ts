@@ -49,7 +49,7 @@ test('what an owner stores without a quorum does not count for a sender that has
 });
 
 test('the parts of a write for one node are one request, and each has its own outcome from its worker', async () => {
-  const view = { isAt: () => true, self: 'a', isProvisional: false };
+  const view = { isAt: () => true, awaitSplits: async () => undefined, self: 'a', isProvisional: false };
   const append = async ({ shard, batch }: ShardBatch) => {
     if (shard === 2) throw new CodedError('not_owner', 'moved');
     return { ...emptyOutcome(), appended: shard, verdicts: batch };
@@ -60,7 +60,7 @@ test('the parts of a write for one node are one request, and each has its own ou
   const kinds: string[] = [];
   const request = async ({ payload, ...sent }: ChannelRequest) => {
     kinds.push(sent.kind);
-    const byWorker = Map.groupBy(sent.shards, (shard) => workers[shard % 2]);
+    const byWorker = Map.groupBy(sent.shards, (shard) => workers[shard % 2] ?? assert.fail());
     return (
       await Promise.all(
         [...byWorker].map(([serve, shards]) => serve({ ...sent, payload: payload.slice(), shards })),
@@ -69,7 +69,11 @@ test('the parts of a write for one node are one request, and each has its own ou
   };
   const client = { request };
   const write = (format: string) => {
-    const peers = new PeerChannel({ format, hasQuorum: true }, { to: () => client }, noTracer);
+    const peers = new PeerChannel(
+      { format, hasQuorum: true } as never,
+      { to: () => client } as never,
+      noTracer,
+    );
     const part = { epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true };
     const outcomes = [1, 2, 4].map((shard) =>
       peers.append('a', { ...part, shard, batch: Uint8Array.of(shard, 7) }).then(

@@ -1,9 +1,10 @@
 /** CI also runs this file on the newest Node.js, which refuses what older ones only call deprecated. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
+import { get as httpsGet } from 'node:https';
 import { join } from 'node:path';
+import { text as bodyText } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { Agent, request } from 'undici';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { query } from '../../harness/api.ts';
@@ -51,10 +52,14 @@ test('a node that cannot join names each expired certificate', async (context) =
     `--cluster.tls-key-file=${key}`,
   ];
   const { address } = await nodes.start({ name: 'a', flags });
-  const dispatcher = new Agent({ connect: { rejectUnauthorized: false } });
-  context.after(() => dispatcher.destroy());
-  const get = async (path: string): Promise<string> =>
-    (await request(`https://${address}${path}`, { dispatcher })).body.text();
+  const get = (path: string): Promise<string> =>
+    new Promise((resolve, reject) => {
+      const options = { agent: false, rejectUnauthorized: false };
+      httpsGet(`https://${address}${path}`, options, (response) => resolve(bodyText(response))).on(
+        'error',
+        reject,
+      );
+    });
   const status = await until('the status names them', async () => {
     const text = await get('/api/v1/cluster').catch(() => '');
     return text.includes('certificate_expired') ? text : undefined;
