@@ -115,6 +115,11 @@ for (const [padding, isListed] of [
         assert.match(await warnings(scene, `${selector}[5m]`), /rule results are missing/);
       for (const selector of ['up', 'info', '{job="targets"}', ...(isListed ? ['healthy'] : [])])
         assert.equal(await warnings(scene, `${selector}[5m]`), '', selector);
+      await scene.cluster.reload({ rules: 'groups: []' });
+      await scene.cluster.pause(7 * minuteMs);
+      assert.deepEqual(await scene.query(`${names[0]}`), []);
+      assert.match(await warnings(scene, `${names[0]}[1h]`), /rule results are missing/, 'a removed rule');
+      assert.doesNotMatch(await warnings(scene, 'up[1h]'), /rule results/);
     });
   });
 }
