@@ -120,7 +120,7 @@ export class DiskReporter {
     if (node.isCurrent && node.guard.hasGoneBack && this.#wentBackMs === undefined) this.#noteOlderCopy(node);
     if (this.#isTelling || !node.isCurrent) return;
     if (this.isFresh && node.hasToldOfDisk) this.#settle();
-    if (this.isSettled || this.#isStopped) return;
+    if ((this.isSettled && node.lostSoleVoter === undefined) || this.#isStopped) return;
     this.#isTelling = true;
     void this.#tell(node).finally(() => {
       this.#isTelling = false;
@@ -135,7 +135,12 @@ export class DiskReporter {
       // A table from before this node joined says nothing about its disk.
       if (!(await catchUp())) return;
       const { table } = node.state;
-      if (table === undefined) this.#settle();
+      if (node.lostSoleVoter !== undefined) {
+        const { shards = [] } = table ?? {};
+        await this.#recordGap(node, { numbers: [...shards.keys()], of: shards.length }, node.lostSoleVoter);
+        node.lostSoleVoter = undefined;
+        if (this.isSettled && !this.#isStopped) this.#deps.onSettled();
+      } else if (table === undefined) this.#settle();
       else if (this.isFresh) {
         const numbers = shardsLostWithDisk(node.state, nodeId);
         await this.#recordGap(node, { numbers, of: table.shards.length });
@@ -156,18 +161,22 @@ export class DiskReporter {
   }
 
   /** Must precede the change of the table, after which nothing shows which shards this node had. */
-  async #recordGap(node: GroupNode, shards: NonNullable<KnownGap['shards']>): Promise<void> {
+  async #recordGap(
+    node: GroupNode,
+    shards: NonNullable<KnownGap['shards']>,
+    nodeId = this.#nodeId,
+  ): Promise<void> {
     const { clock, log } = this.#deps;
     const gap = {
       cause: 'disk_lost',
       fromMs: 0,
       toMs: clock.nowMs(),
-      nodes: [this.#nodeId],
+      nodes: [nodeId],
       shards,
     } as const;
     const isLost = shards.numbers.length > 0;
     await this.#changeGaps(node, (known) => {
-      const gaps = withoutDiskOf(known, this.#nodeId);
+      const gaps = withoutDiskOf(known, nodeId);
       return isLost ? withGap(gaps, gap) : gaps;
     });
     if (isLost)

@@ -168,6 +168,8 @@ export class GroupNode {
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
+  /** A node that lost its disk while it was the only voter. This log does not show what it stored alone. */
+  lostSoleVoter: string | undefined;
   /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
   readonly #disks = new Map<string, number>();
   #disksKnownFrom = 0;
@@ -518,6 +520,7 @@ export class GroupNode {
     // The sole voter may have admitted a third node that this log does not show, so gossip gets time to reveal it.
     if (!votes && (this.#leaderlessTicks < thirdNodeWaitTicks || alive.some(isThird))) {
       raft.inherit(other, undefined);
+      this.lostSoleVoter = undefined;
       return;
     }
     const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
@@ -525,7 +528,9 @@ export class GroupNode {
     const members = this.loggedState().members.filter(({ status }) => status !== 'forgotten');
     // A third node may have become a voter and committed entries that are not in this log.
     if (members.some(isThird)) return;
-    if (votes || members.some(({ id }) => id === nodeId)) raft.inherit(other, heir.raftId);
+    if (!votes && !members.some(({ id }) => id === nodeId)) return;
+    if (!votes) this.lostSoleVoter = heir.id;
+    raft.inherit(other, heir.raftId);
   }
 
   #keepVoters(raft: RaftCore): void {
