@@ -42,6 +42,9 @@ export class ReceivedWrites {
       );
     }
     const received = this.#received.read(shard, decompressSamples(one.batch));
+    // The choice between redundant senders needs the samples of both in one shard.
+    if (received.hasSenders === true && placedSince < view.placedSince)
+      throw new CodedError(actorErrorCodes.unavailable, 'the batch was split by former placement rules');
     const { splits } = view;
     const hosted = await this.#hosted.host(shard);
     if (!view.isAt(splits)) throw splitError();

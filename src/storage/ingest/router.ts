@@ -225,7 +225,7 @@ export class Router {
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
-      if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch))
+      if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
         return {
           ...(await this.#ingest(withoutStoreRefs(batch), { ...options, isRepeated: true })),
           ...(attempts.isHeld && { isHeld: true }),
@@ -249,9 +249,9 @@ export class Router {
     return shards !== this.#view.table.shards.length;
   }
 
-  /** Deltas must be split again when the placement rules have changed. Other samples may go to their former shard. */
-  #isMisplaced(shard: number, batch: WriteBatch): boolean {
-    if (this.#view.placedSince === 0 || !hasDeltas(batch)) return false;
+  /** Deltas and the samples of redundant senders must be split again when the placement rules have changed. Other samples may go to their former shard. */
+  #isMisplaced(shard: number, batch: WriteBatch, { hasSenders = false }: RouteOptions): boolean {
+    if (this.#view.placedSince === 0 || !(hasSenders || hasDeltas(batch))) return false;
     const placer = new Placer(this.#view.table);
     return batch.refs.some((ref) => placer.shardOf(batch.series.at(ref) as Labels) !== shard);
   }
@@ -304,7 +304,8 @@ export class Router {
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
-        if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch)) throw error;
+        if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
+          throw error;
         // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
           wasUnknown = true;
@@ -317,6 +318,7 @@ export class Router {
         throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no reachable owner: ${reason}`);
       }
       await this.#view.changed(retryPauseMs);
+      if (this.#isMisplaced(shard, batch, options)) throw new CodedError(actorErrorCodes.unavailable, reason);
     }
   }
 

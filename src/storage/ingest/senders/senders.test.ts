@@ -205,3 +205,25 @@ for (const [interval, offset] of [
     const steps = later.slice(1).map((second, at) => Number(second) - Number(later[at]));
     assert.deepEqual(steps, [interval, interval]);
   });
+
+test('a new owner stores no held marker of a sender that has recovered', async (context) => {
+  const { send, assign, wait, stored } = await cluster(context);
+  await send('a0 b1 a4 b5 a8 b9:stale b13');
+  assign('n2', 2);
+  await send('a12:stale');
+  await wait(60);
+  assert.equal(await stored(), '0 4 8 13');
+});
+
+test("an owner takes a sender's samples only from a node that has its placement rules", async (context) => {
+  const { send, assign, wait, stored } = await cluster(context);
+  const table = { version: 3, shards: [singleEntry('n2', 2)], placement: { since: 3, jobs: [] } };
+  assign('n2', 2, 0, { table });
+  const sent = send('a0');
+  await turn();
+  await wait(1);
+  assert.equal(await stored(), '');
+  assign('n2', 2, 3);
+  assert.equal(await sent, 0);
+  assert.equal(await stored(), '0');
+});

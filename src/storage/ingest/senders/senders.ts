@@ -1,6 +1,6 @@
 /** A worker's choices between redundant senders, for the shards that it owns. */
 import { type Clock, errorText, type Logger } from '../../../lib/base/index.ts';
-import type { BatchMetadata, WriteBatch } from '../../../lib/model/index.ts';
+import { type BatchMetadata, isStaleAt, type WriteBatch } from '../../../lib/model/index.ts';
 import type { ClusterView } from '../../shards/index.ts';
 import type { AppendOutcome, ShardReader } from '../../tsdb/index.ts';
 import type { IngestOutcome } from '../ingest_outcome.ts';
@@ -133,20 +133,25 @@ export class Senders {
     // A note's name begins with its time.
     const notes = heldNotes(store).sort((a, b) => (a.metric < b.metric ? -1 : 1));
     const states = await known?.senders.sweep();
-    const done: BatchMetadata[] = [];
-    for (const note of notes) {
-      const state = states?.get(note.metric) ?? 'resend';
-      if (state === 'held') continue;
-      if (state === 'resend' && !(await this.#resend(note))) break;
-      done.push(note);
+    const byState = Map.groupBy(notes, (note) => states?.get(note.metric) ?? 'resend');
+    const done = byState.get('settled') ?? [];
+    const postponed = new Set<BatchMetadata>();
+    // Staleness markers go last, because a later note may show that their sender has recovered.
+    const queue = byState.get('resend') ?? [];
+    for (const note of queue) {
+      const held = decodeNote(note);
+      if (!postponed.has(note) && held.batch.refs.some((_, at) => isStaleAt(held.batch, at))) {
+        postponed.add(note);
+        queue.push(note);
+      } else if (await this.#resend(held)) done.push(note);
+      else break;
     }
     if (done.length > 0) await this.#deps.write(shard, removalOf(done));
     if (known?.senders.isIdle === true && this.#shards.get(shard) === known) this.#shards.delete(shard);
   }
 
   /** Resolves with false if the next sweep must try again. */
-  async #resend(note: BatchMetadata): Promise<boolean> {
-    const { batch, lastDeletion } = decodeNote(note);
+  async #resend({ batch, lastDeletion }: ReturnType<typeof decodeNote>): Promise<boolean> {
     const { firstError: err, unavailable } = await this.#deps.resend(batch, lastDeletion);
     if (unavailable > 0) return false;
     if (err !== undefined)
