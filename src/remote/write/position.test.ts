@@ -130,9 +130,11 @@ test('an outage is caught up from blocks, oldest first across shards, within bou
   const node = (await TestNode.start(context, config, { shards: 2 })).own();
   receiver.fail(500);
   const startMs = Date.now() - 8 * hourMs;
-  for (let i = 0; i < 96; i++)
-    for (const shard of [0, 1])
-      await node.append(batchOf(...scrape(startMs + i * 300_000, `s${shard}`)), {}, shard);
+  const round = (i: number) =>
+    [0, 1].map((shard) => node.append(batchOf(...scrape(startMs + i * 300_000, `s${shard}`)), {}, shard));
+  // The first request takes the whole queue. Anything left in it would count by its arrival, eight hours after its time.
+  await Promise.all([0, 1, 2, 3, 4].flatMap(round));
+  for (let i = 5; i < 96; i++) await Promise.all(round(i));
   for (const store of node.stores) await store.maintain(Date.now());
   assert.ok(node.store.stats().blocks > 0);
   assert.ok((await node.metric('samples_pending')) <= 30);

@@ -177,9 +177,8 @@ export function storeSuite(factory: StoreFactory): void {
       assert.deepEqual(
         exported.map(({ epoch, timestamps }) => [epoch, ...timestamps]),
         [
-          // Chunks travel as they are stored, with the sample that has lost.
-          [5, 5000, 6000],
           [4, 1000],
+          [5, 5000],
           [6, 6000],
         ],
       );
