@@ -372,7 +372,8 @@ export class SenderChoice {
     // Skip a failure if its sender has recovered since, because the other sender was in use meanwhile.
     if (this.#isFailure(sample)) return feed.isFailing && at === feed.pendingCount - 1;
     if (this.#isLastDeleted) return true;
-    if (stepMs < this.#intervalMs / 10 && stepMs < 1_000) return false;
+    // A staleness marker does not stand for a sample, however close.
+    if (stepMs < this.#intervalMs / 10 && stepMs < 1_000 && !Number.isNaN(this.#lastLevel)) return false;
     const level = levelOf(sample);
     const skewMs = Math.max(this.#intervalMs, skewMsMax);
     const hasFallen = feed.fellMs <= sample.timeMs && feed.fellMs > this.#lastMs - 2 * skewMs;

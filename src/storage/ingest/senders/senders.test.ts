@@ -77,7 +77,7 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
   /** Sends a script such as `a0 b5 a15:stale`, each sample at its time. The default value is the second. */
   const send = async (script: string): Promise<number> => {
     let unavailable = 0;
-    for (const [, sender = '', second, value = second] of script.matchAll(/([a-z]?)(\d+)(?::(\w+))?/g)) {
+    for (const [, sender = '', second, value = second] of script.matchAll(/([a-z]?)([\d.]+)(?::(\w+))?/g)) {
       const timeMs = startMs + Number(second) * 1000;
       await wait((timeMs - clock.nowMs()) / 1000);
       const builder = new WriteBatchBuilder();
@@ -226,4 +226,10 @@ test("an owner takes a sender's samples only from a node that has its placement 
   assign('n2', 2, 3);
   assert.equal(await sent, 0);
   assert.equal(await stored(), '0');
+});
+
+test("a sample just after the other sender's stored marker is kept", async (context) => {
+  const { send, stored } = await cluster(context);
+  await send('b0 b15 b30:stale a30.5');
+  assert.equal(await stored(), '0 15 30:stale 30.5');
 });
