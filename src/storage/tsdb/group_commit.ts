@@ -154,7 +154,7 @@ export class GroupCommit implements TimedWrites {
 
   /** Each write then takes long, and should begin at once. */
   get syncsEveryWrite(): boolean {
-    return this.#deps.fsync === 'always';
+    return this.#syncsAll;
   }
 
   /** The writes that are queued now stop waiting once `event` has settled. */
