@@ -38,12 +38,8 @@ export class FollowedShards {
 
   /** Resolves with an encoded status for each of this worker's shards. Rejects when the message can't be read. */
   async take(payload: Uint8Array): Promise<Uint8Array<ArrayBuffer>> {
-    const byShard = new Map<number, ReplicaFrame[]>();
-    for (const frame of decodeFrames(payload)) {
-      const frames = byShard.get(frame.shard);
-      if (frames !== undefined) frames.push(frame);
-      else if (this.#hosted.isMine(frame.shard)) byShard.set(frame.shard, [frame]);
-    }
+    const own = decodeFrames(payload).filter(({ shard }) => this.#hosted.isMine(shard));
+    const byShard = Map.groupBy(own, ({ shard }) => shard);
     const statuses = new Map<number, FrameStatus>();
     const { promise: complete, resolve } = Promise.withResolvers<void>();
     const timer = this.#deps.clock.after(responseDeadlineMs, resolve);

@@ -135,23 +135,16 @@ export class Senders {
     const states = await known?.senders.sweep();
     const byState = Map.groupBy(notes, (note) => states?.get(note.metric) ?? 'resend');
     const done = byState.get('settled') ?? [];
-    const postponed = new Set<BatchMetadata>();
-    // Staleness markers go last, because a later note may show that their sender has recovered.
-    const queue = byState.get('resend') ?? [];
-    for (const note of queue) {
-      const held = decodeNote(note);
-      if (!postponed.has(note) && held.batch.refs.some((_, at) => isStaleAt(held.batch, at))) {
-        postponed.add(note);
-        queue.push(note);
-      } else if (await this.#resend(held)) done.push(note);
-      else break;
+    for (const [note, held] of markersLast(byState.get('resend') ?? [])) {
+      if (!(await this.#resend(held))) break;
+      done.push(note);
     }
     if (done.length > 0) await this.#deps.write(shard, removalOf(done));
     if (known?.senders.isIdle === true && this.#shards.get(shard) === known) this.#shards.delete(shard);
   }
 
   /** Resolves with false if the next sweep must try again. */
-  async #resend({ batch, lastDeletion }: ReturnType<typeof decodeNote>): Promise<boolean> {
+  async #resend({ batch, lastDeletion }: HeldSamples): Promise<boolean> {
     const { firstError: err, unavailable } = await this.#deps.resend(batch, lastDeletion);
     if (unavailable > 0) return false;
     if (err !== undefined)
@@ -161,4 +154,17 @@ export class Senders {
       );
     return true;
   }
+}
+
+type HeldSamples = ReturnType<typeof decodeNote>;
+
+/** Decodes one note at a time. Those with staleness markers go last, because a later note may show that their sender has recovered. */
+function* markersLast(notes: readonly BatchMetadata[]): Generator<[BatchMetadata, HeldSamples]> {
+  const withMarkers: BatchMetadata[] = [];
+  for (const note of notes) {
+    const held = decodeNote(note);
+    if (held.batch.refs.some((_, at) => isStaleAt(held.batch, at))) withMarkers.push(note);
+    else yield [note, held];
+  }
+  for (const note of withMarkers) yield [note, decodeNote(note)];
 }
