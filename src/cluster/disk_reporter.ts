@@ -8,7 +8,7 @@ import { type KnownGap, withGap, withoutDiskOf } from '../lib/model/index.ts';
 import type { ControlCommand } from './control/commands.ts';
 import { changeGaps } from './control/gap_entries.ts';
 import type { GroupNode } from './control/group_node.ts';
-import { shardsLostWithCopy, shardsLostWithDisk } from './lost_disk.ts';
+import { shardsLostWithCopy, shardsLostWithDisk, shardsLostWithPower } from './lost_disk.ts';
 import type { ClusterOptions } from './options.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage, Note } from './storage/level_storage.ts';
@@ -186,14 +186,12 @@ export class DiskReporter {
       );
   }
 
-  /**
-   * Records a gap for the shards in which this node is the only in-sync replica: the others lost power too,
-   * or had left before.
-   */
   async #recordPowerLoss(node: GroupNode): Promise<void> {
-    const shards = node.state.table?.shards ?? [];
+    const current = node.state.table?.shards ?? [];
+    // The report may have arrived here as part of a snapshot.
+    const shards = node.tableAtPowerReport?.shards ?? current;
     const [fromMs, toMs] = [this.#lostPowerSinceMs, this.#deps.clock.nowMs()];
-    const numbers = shards.flatMap(({ inSync }, shard) => (inSync.join() === this.#nodeId ? shard : []));
+    const numbers = shardsLostWithPower(shards, current, this.#nodeId);
     if (fromMs === undefined || fromMs > toMs || numbers.length === 0) return;
     const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of: shards.length } } as const;
     await this.#changeGaps(node, (gaps) => withGap(gaps, gap));

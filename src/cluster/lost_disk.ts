@@ -7,7 +7,7 @@
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import { nodeOf } from './raft/raft_id.ts';
-import type { ShardTable } from './ring/shard_table.ts';
+import type { ShardEntry, ShardTable } from './ring/shard_table.ts';
 
 export const diskMarkKey = (nodeId: string): string => `disk/${nodeId}`;
 
@@ -46,4 +46,19 @@ export function shardsLostWithDisk(state: Pick<ControlState, 'table' | 'get'>, n
     const wasAlone = inSync.length === 1 && inSync[0] === nodeId;
     return wasAlone || holders.includes(nodeId) ? [shard] : [];
   });
+}
+
+/**
+ * For a node that has reported a power failure: the shards in which it was the only in-sync replica at the report,
+ * because the others lost power too or had left before, and those that a temporary owner has since returned to it.
+ */
+export function shardsLostWithPower(
+  atReport: readonly ShardEntry[],
+  current: readonly ShardEntry[],
+  nodeId: string,
+): number[] {
+  const isAlone = (entry: ShardEntry | undefined): boolean => entry?.inSync.join() === nodeId;
+  return atReport.flatMap((entry, shard) =>
+    isAlone(entry) || (entry.holders.includes(nodeId) && isAlone(current[shard])) ? [shard] : [],
+  );
 }

@@ -168,6 +168,7 @@ export class GroupNode {
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
+  #tableAtPowerReport: ControlState['table'];
   /** A node that lost its disk while it was the only voter. This log does not show what it stored alone. */
   lostSoleVoter: string | undefined;
   /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
@@ -223,6 +224,10 @@ export class GroupNode {
   /** Whether this node's new disk has been reported to the group, or is as old as the group. */
   get hasToldOfDisk(): boolean {
     return this.#hasToldOfDisk || (this.#bootstrap.group?.voters.length ?? 0) > 0;
+  }
+  /** The table to which this node's first report of a power failure since its start was applied. */
+  get tableAtPowerReport(): ControlState['table'] {
+    return this.#tableAtPowerReport;
   }
   /** A number that changes with the first table that no longer relies on the node's previous disk. */
   diskOf(nodeId: string): number {
@@ -415,6 +420,8 @@ export class GroupNode {
       this.#noteDisk(decoded.nodeId, index);
     if (decoded.kind === 'powerLost' || decoded.kind === 'shardsDamaged')
       this.#disks.set(decoded.nodeId, index);
+    if (decoded.kind === 'powerLost' && decoded.nodeId === this.#settings.nodeId && this.#isNews(index))
+      this.#tableAtPowerReport ??= this.state.table;
     for (const change of this.state.apply(decoded)) changes.add(change);
     this.#replacements.observe(this.state.table, decoded.kind === 'setTable' ? decoded.members : undefined);
     // A transfer from an older term was meant for another leader.

@@ -75,3 +75,7 @@ test('samples that an owner without a quorum replicated are found after that own
   const flags = { 'cluster.demotion': 'false' };
   for (const seed of [2, 19]) await passed({ ...ofThree(seed, 3, 'loseAlone'), flags });
 });
+
+test('a node that becomes the only in-sync replica just after it reported a power failure records no gap', async () => {
+  await passed(drawHistory(130247));
+});
