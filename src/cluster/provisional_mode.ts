@@ -43,7 +43,10 @@ interface Deps {
   readonly prepare: () => Promise<void>;
   /** The state by this node's log, committed or not. Undefined if it must not be used. */
   readonly loggedState: () => ControlState | undefined;
+  /** Whether this node has caught up with a leader since its start. */
+  readonly isCurrent: () => boolean;
   readonly onTable: () => void;
+  readonly onPolicy: () => void;
   /** Committed splits, of which this node's table may lack some. */
   readonly splits: () => readonly Split[];
 }
@@ -80,6 +83,8 @@ export class ProvisionalMode {
 
   /** For a node without a leader: the state to read this space from, if not the applied one. */
   loggedState(space: EntrySpace): ControlState | undefined {
+    // A restarted node has applied only its snapshot. The policy deletes nothing without a quorum.
+    if (space === 'policy' && !this.#deps.isCurrent()) return this.#logged;
     return alertingSpaces.has(space) ? this.#logged : undefined;
   }
 
@@ -156,7 +161,7 @@ export class ProvisionalMode {
   }
 
   async #begin(): Promise<void> {
-    const { prepare, isFrozen, loggedState, log, onTable } = this.#deps;
+    const { prepare, isFrozen, loggedState, log, onTable, onPolicy } = this.#deps;
     await prepare();
     if (this.#isStopped || !isFrozen()) return;
     log.warn('No quorum: taking over the shards of unreachable nodes');
@@ -165,5 +170,6 @@ export class ProvisionalMode {
     this.#logged = loggedState();
     this.#table = undefined;
     onTable();
+    if (this.loggedState('policy') !== undefined) onPolicy();
   }
 }

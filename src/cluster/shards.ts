@@ -71,7 +71,9 @@ export class Shards {
         if (this.committed !== undefined && node.hasAppliedLog) return undefined;
         return disk.isFresh ? undefined : node.loggedState();
       },
+      isCurrent: () => node.isCurrent,
       onTable: () => this.tableChanged(),
+      onPolicy: () => cluster.events.notify((hooks) => hooks.onEntries?.('policy')),
     });
   }
 
@@ -142,9 +144,12 @@ export class Shards {
   withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
     if (this.committed === undefined) return changes;
     const isNews = !this.#isCurrent || (this.provisional.isActive && !this.#cluster.raft.isFrozen);
+    // The policy that was read from the log may never have been committed.
+    const replaced: ControlChange[] =
+      !this.#isCurrent && this.provisional.isActive ? ['table', 'policy'] : ['table'];
     if (!this.#cluster.raft.isFrozen) this.provisional.end();
     this.#isCurrent = true;
-    return isNews ? new Set([...changes, 'table']) : changes;
+    return isNews ? new Set([...changes, ...replaced]) : changes;
   }
 
   tableChanged(): void {

@@ -25,6 +25,7 @@ function threeNodes() {
         for (const one of hooks) one.onEntries?.('policy');
       },
     },
+    shards: { isProvisional: false },
     members: { committed: () => ids.map((id) => ({ id, role: 'node', status: 'active' })) as never },
     events: {
       subscribe: (one: ClusterHooks) => {

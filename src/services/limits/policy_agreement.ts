@@ -36,7 +36,7 @@ export interface PolicyInForce extends ChangedPolicy {
   readonly sinceMs: number;
 }
 
-type Cluster = ClusterParts<'events' | 'members' | 'nodeId' | 'raft'>;
+type Cluster = ClusterParts<'events' | 'members' | 'nodeId' | 'raft' | 'shards'>;
 
 const parsed = new WeakMap<KeyedEntry, PolicyInForce>();
 
@@ -143,7 +143,8 @@ export class PolicyAgreement {
   #updates(): EntryUpdate[] {
     const cluster = this.#cluster;
     const own = this.#own;
-    if (own === undefined) return [];
+    // Under a provisional table the votes may be uncommitted or out of date.
+    if (own === undefined || cluster.shards.isProvisional) return [];
     const space = cluster.raft.keyed('policy');
     // A cluster in which no node has ever had a policy stores nothing.
     if (Object.keys(own.policy).length === 0 && [...space.entries()].length === 0) return [];

@@ -66,7 +66,7 @@ export class TargetSpreader {
   async #updates(): Promise<EntryUpdate[]> {
     const { cluster, calls, flags, settings, log } = this.#deps;
     const table = cluster.shards.table();
-    if (table === undefined) return [];
+    if (table === undefined || cluster.shards.isProvisional) return [];
     const policy = policyInForce(cluster.raft)?.policy ?? {};
     const made = spreadRules(cluster.raft.keyed('policy').entries());
     if (policy.spreadsTargets === false)

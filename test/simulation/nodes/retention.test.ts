@@ -123,6 +123,22 @@ test('a node that misses the reversal of a policy removes nothing when the grace
     assert.equal(await cluster.differingShard(world.clock.nowMs()), undefined);
   }));
 
+test('a node that restarts without a quorum still hides expired samples', () =>
+  forSeeds(1, runOf, async (run) => {
+    const { cluster } = run;
+    const node = cluster.node('node-1');
+    await run.load(policyWith(dayMs));
+    await cluster.pause(5_000);
+    for (const one of cluster.nodes) one.kill();
+    await node.start();
+    await cluster.until('it works alone', () => node.cluster?.shards.isProvisional === true);
+    const startMs = Math.floor(cluster.world.clock.nowMs());
+    const range = { startMs, endMs: startMs, stepMs: 1, instant: true };
+    const old = JSON.stringify(await node.answer('sum by (env) (count_over_time(x[1d] offset 5d))', range));
+    assert.match(old, /"env":"prod"/);
+    assert.doesNotMatch(old, /"env":"dev"/);
+  }));
+
 test('the longest retention time of all nodes applies, also when the policy has a longer entry', () =>
   forSeeds(1, runOf, async (run) => {
     const { cluster } = run;
