@@ -40,6 +40,8 @@ export class ClusterView {
   awaitedSplits = 0;
   /** The last attempt to divide the stores has failed, so requests do not wait for the next. */
   isSplitStalled = false;
+  /** Other replicas are to take over until this worker has divided its stores. */
+  yieldsShards = false;
   readonly #clock: Clock;
   readonly #past = new Map<number, ShardTable>();
   readonly #waiting = new Set<() => void>();

@@ -53,6 +53,8 @@ export class ShardSplitter {
     const splits = isBehind ? hosted.splits : (table.splits ?? []);
     if (!this.#isRunning && (hosted.isDividing || splits.length > hosted.splits.length))
       void this.#divide(splits);
+    // Scrape loops keep running through a split, but a worker that has had no table since its start has none.
+    if (this.#isRunning && view.table.version === 0) view.yieldsShards ||= canBeReplaced(state);
     // Without a quorum no conflict can be committed, and scraping matters more.
     const unknown = hosted.directories
       .map(({ splitter }) => splitter.record.splits)
@@ -135,6 +137,7 @@ export class ShardSplitter {
       'Split the stored shards',
     );
     this.#isRunning = false;
+    view.yieldsShards = false;
     this.#compaction?.cancel();
     this.#compaction = clock.after(compactionDelayMs, () => {
       hosted
@@ -143,6 +146,13 @@ export class ShardSplitter {
     });
     this.#resume();
   }
+}
+
+/** Whether this node owns shards, and each has another in-sync replica that accepts samples. */
+function canBeReplaced({ table, self, live, full = [], isProvisional }: ClusterState): boolean {
+  const owned = table.shards.filter(({ owner }) => owner === self);
+  const canOwn = (node: string): boolean => node !== self && live.includes(node) && !full.includes(node);
+  return isProvisional !== true && owned.length > 0 && owned.every(({ inSync }) => inSync.some(canOwn));
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, one) => total + one, 0);

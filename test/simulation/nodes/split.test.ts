@@ -202,6 +202,33 @@ test('a node that cannot divide its stores reports that and gives up its shards 
     await assertWrites(scene, 2);
   }));
 
+test('other replicas scrape for a node that has to divide its stores at its start', (context) =>
+  RulesScene.run({ nodes: 3, shards: 3, targets: 12, pace }, async (scene) => {
+    const { cluster, node } = scene;
+    await cluster.pause(6_000);
+    const unsplit = node.disk.copy();
+    await cluster.splitShards();
+    await cluster.pause(3_000);
+    await cluster.whole();
+    const { split } = StoreSplitter.prototype;
+    context.mock.method(
+      StoreSplitter.prototype,
+      'split',
+      function (this: StoreSplitter, ...args: Parameters<typeof split>) {
+        return cluster.pause(25_000).then(() => split.apply(this, args));
+      },
+    );
+    node.kill();
+    node.disk = unsplit;
+    await node.start();
+    await cluster.pause(35_000);
+    await cluster.whole();
+    const series = (await node.query('up[5m]', scene.nowMs)) ?? [];
+    assert.equal(series.length, 12);
+    assert.ok(longestGap(series).ms <= 15_000, `${longestGap(series).ms} ms`);
+    assert.ok(cluster.table.shards.some(({ owner }) => owner === node.id));
+  }));
+
 test('no write or query waits 2 s for the split of a healthy cluster', () =>
   RulesScene.run({ nodes: 3, shards: 4, workers: 2, pace }, async (scene) => {
     const { cluster } = scene;

@@ -9,7 +9,7 @@ const resumeFactor = 1.5;
 interface Deps {
   readonly control: Thread;
   readonly workerIndex: number;
-  readonly view: { readonly isSplitStalled: boolean };
+  readonly view: { readonly isSplitStalled: boolean; readonly yieldsShards: boolean };
   /** 0 selects the default. */
   readonly minFreeBytes: number;
   readonly log: Logger;
@@ -48,9 +48,9 @@ export class DiskWatch {
   }
 
   async tell(): Promise<void> {
-    const { control, workerIndex: worker } = this.#deps;
+    const { control, view, workerIndex: worker } = this.#deps;
     // Other replicas have to take over from a worker that cannot split its stores, whatever the cause.
-    const isWritable = this.#refusal === undefined && !this.#deps.view.isSplitStalled;
+    const isWritable = this.#refusal === undefined && !view.isSplitStalled && !view.yieldsShards;
     if (isWritable === this.#toldWritable) return;
     this.#toldWritable = undefined;
     await callThread(control, writableCall, { worker, isWritable });
