@@ -6,6 +6,7 @@ export {
   type BucketChange,
   type BucketClaim,
   type BucketEntries,
+  type BucketPlace,
   type BucketPointer,
   bucketEntries,
   draftsMax,

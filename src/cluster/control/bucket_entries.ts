@@ -40,6 +40,14 @@ interface SweepPlan {
   readonly pointers: readonly Pick<BucketPointer, 'revision' | 'manifest'>[];
 }
 
+/** Where a node reaches the bucket. */
+export interface BucketPlace {
+  readonly address: string;
+  /** The key of an object that the node writes if a member has another address. */
+  readonly marker: string;
+  readonly markersRead: readonly string[];
+}
+
 /** The settings of a node that has a bucket. */
 interface BucketNode {
   /** 0: no limit. */
@@ -49,7 +57,7 @@ interface BucketNode {
   readonly isDiskLow: boolean;
   readonly afterMs: number;
   /** Both are absent for a node of 0.5.0. */
-  readonly location?: string;
+  readonly place?: BucketPlace;
   readonly startedAtMs?: number | undefined;
 }
 

@@ -71,26 +71,6 @@ export const hasBlocks = ({ pointers }: BucketState): boolean => pointers.some((
 /** Whether every member with data has a bucket, and so has made its retention known. */
 export const isUnanimous = ({ members, nodes }: BucketState): boolean => members.every((id) => nodes.has(id));
 
-/**
- * Names the members that have another location than `own`, if any. A copy of the bucket has the same claim, so
- * nothing else shows that they would not see what this node writes.
- */
-export function locationMismatch({ nodes }: BucketState, own: string): string | undefined {
-  const plain = (location: string): string => location.replace(/\/+$/, '');
-  const others = [...nodes].filter(([, { location = own }]) => plain(location) !== plain(own));
-  if (others.length === 0) return undefined;
-  const clauses = Array.from(
-    Map.groupBy(others, ([, { location }]) => location),
-    ([location, some]) => `${location} on ${some.map(([id]) => id).join(', ')}`,
-  );
-  return `--storage.bucket.url is ${own} here, but ${clauses.join(' and ')}`;
-}
-
-/** Also false while a member that has restarted is still to announce its location. */
-export const hasOneLocation = (state: BucketState, own: string): boolean =>
-  locationMismatch(state, own) === undefined &&
-  [...state.starts].every(([id, startMs]) => (state.nodes.get(id)?.startedAtMs ?? startMs) === startMs);
-
 export const shortestAfterMs = ({ nodes }: BucketState, ownMs: number): number =>
   Math.min(ownMs, ...Array.from(nodes.values(), ({ afterMs }) => afterMs));
 

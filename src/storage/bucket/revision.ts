@@ -3,8 +3,9 @@
 import type { BucketPointer } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { refusal } from './bucket_objects.ts';
-import { locationMismatch, longestRetentionMs } from './bucket_state.ts';
+import { longestRetentionMs } from './bucket_state.ts';
 import { assertMayWrite, assertSoleWriter } from './conflict.ts';
+import { locationMismatch } from './locations.ts';
 import { type Manifest, type ManifestEntry, newName, type Origin, pointerTo } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 
@@ -30,8 +31,8 @@ export function newManifest(
 }
 
 /** Throws CodedError `bucket_refused`. */
-export function assertOneLocation({ settings }: BucketParts, state: BucketState): void {
-  const mismatch = locationMismatch(state, settings.location);
+export function assertOneLocation(parts: BucketParts, state: BucketState): void {
+  const mismatch = locationMismatch(parts, state);
   if (mismatch !== undefined) throw refusal(mismatch);
 }
 
@@ -73,12 +74,12 @@ export class Revision {
 
   /** Undefined if the shard has changed meanwhile. After a rejection, the commit may still take effect. */
   async commit(entries: readonly ManifestEntry[]): Promise<Manifest | undefined> {
-    const { raft, view, settings } = this.#parts;
+    const { raft, view } = this.#parts;
     const { shard, shards } = this.origin;
     const manifest = newManifest(this.#parts, this.#state, this.origin, entries);
     await this.begin();
     // A member may have got another location during a long upload.
-    if (locationMismatch(view.state.bucket ?? this.#state, settings.location) !== undefined) return undefined;
+    if (locationMismatch(this.#parts, view.state.bucket ?? this.#state) !== undefined) return undefined;
     await writeDraft(this.#parts, this.origin, manifest);
     // A takeover or a copy also writes first and lists then: either it finds this manifest, or it is noticed here.
     await assertSoleWriter(this.#parts, this.#state, shard);

@@ -1,7 +1,8 @@
 /** One replica's part in moving blocks: it drops the files that the bucket makes redundant, and as the owner commits changes. */
 import type { BucketState } from '../shards/index.ts';
 import type { Block, ShardReader } from '../tsdb/index.ts';
-import { hasOneLocation, isClaimed, isUnanimous } from './bucket_state.ts';
+import { isClaimed, isUnanimous } from './bucket_state.ts';
+import { hasOneLocation } from './locations.ts';
 import type { ManifestEntry } from './manifest.ts';
 import { OwnerStep } from './owner_step.ts';
 import type { BucketParts } from './parts.ts';
@@ -37,12 +38,12 @@ export class ShardMover {
 
   /** Undefined unless the store reflects the committed manifest and all known deletions, and all members use one location. */
   #current(): { readonly state: BucketState; readonly entries: readonly ManifestEntry[] } | undefined {
-    const { view, hosted, settings } = this.#parts;
+    const { view, hosted } = this.#parts;
     const { shard, lastDeletion } = this.#store;
     const [state, entries] = [view.state.bucket, this.#manifests.entriesOf(shard)];
     if (state === undefined || entries === undefined || !view.hasQuorum || !isClaimed(state))
       return undefined;
-    if (!hasOneLocation(state, settings.location)) return undefined;
+    if (!hasOneLocation(this.#parts, state)) return undefined;
     const isDivided =
       hosted.store(shard) === this.#store && state.pointers.length === view.table.shards.length;
     this.#manifests.follow(shard);

@@ -11,10 +11,11 @@ import { type BucketState, diskReserveBytes, type StoreAction, type StoreLayout 
 import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects, conflictText } from './bucket_objects.ts';
-import { BucketRaft, hasBlocks, isClaimed, isUnanimous, locationMismatch } from './bucket_state.ts';
+import { BucketRaft, hasBlocks, isClaimed, isUnanimous } from './bucket_state.ts';
 import { BucketClient } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { recordDeletion } from './deletion_records.ts';
+import { locationMismatch, Markers, ownPlace } from './locations.ts';
 import { nextDueMs } from './next_due.ts';
 import type { BucketParts, BucketSettings } from './parts.ts';
 import { RangeCache } from './range_cache.ts';
@@ -63,6 +64,7 @@ export class WorkerBucket {
   readonly #files: FileTree;
   readonly #cache: RangeCache;
   readonly #manifests: ShardManifests;
+  readonly #markers: Markers;
   readonly #tasks: Tasks;
   readonly #movers = new WeakMap<ShardReader, ShardMover>();
   readonly #readAhead: ReturnType<typeof readingAhead>;
@@ -103,6 +105,7 @@ export class WorkerBucket {
       raft: new BucketRaft(deps.control),
     };
     this.#manifests = new ShardManifests(this.#parts, this.#files, this.#cache);
+    this.#markers = new Markers(this.#parts);
     this.#readAhead = readingAhead(this.#parts, this.#cache);
     this.#slowReads = new SlowReads(objects.client, clock);
     this.#tasks = new Tasks(clock, log);
@@ -175,8 +178,8 @@ export class WorkerBucket {
   }
 
   get #mismatch(): string | undefined {
-    const { view, settings } = this.#parts;
-    return view.state.bucket && locationMismatch(view.state.bucket, settings.location);
+    const state = this.#parts.view.state.bucket;
+    return state && locationMismatch(this.#parts, state);
   }
 
   async #announce(): Promise<void> {
@@ -193,7 +196,7 @@ export class WorkerBucket {
             hasSizeLimit,
             isDiskLow,
             afterMs: settings.afterMs,
-            location: settings.location,
+            place: this.#markers.place(state),
             startedAtMs: state.starts.get(view.self),
           };
     if (JSON.stringify(node) !== JSON.stringify(state.nodes.get(view.self)))
@@ -250,11 +253,13 @@ export class WorkerBucket {
     return false;
   }
 
-  /** The owner of shard 0 does the work for the whole bucket. */
+  /** The owner of shard 0 does the work for the whole bucket, once all members are known to share it. */
   async #keep(): Promise<void> {
     const { view, hosted } = this.#parts;
     const state = this.#state;
-    if (state === undefined || !view.owns(0) || !hosted.isMine(0) || this.#mismatch !== undefined) return;
+    if (state === undefined) return;
+    if (this.#mismatch !== undefined) return this.#isFirst ? this.#markers.exchange(state) : undefined;
+    if (!view.owns(0) || !hosted.isMine(0)) return;
     const isNeeded = (one: BucketState): boolean => needsClaim(this.#parts, one);
     if (isNeeded(state)) await claimBucket(this.#parts, isNeeded);
     // The worker that found the conflict may have failed to record it in the bucket.
@@ -405,7 +410,7 @@ export class WorkerBucket {
     if (state === undefined || own === undefined) return [];
     if (state.claim?.hasConflict)
       return [{ code: 'bucket_refused', severity: 'error', message: conflictText(settings.location) }];
-    if (own.location === settings.location && this.#mismatch !== undefined)
+    if (ownPlace(this.#parts, state) !== undefined && this.#mismatch !== undefined)
       return [
         {
           code: 'bucket_mismatch',

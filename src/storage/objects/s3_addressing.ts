@@ -6,3 +6,7 @@ export function usesPathStyle(endpoint: string | undefined, isVirtualHosted = fa
     throw new Error(`the S3 endpoint ${endpoint} is not an http:// or https:// URL`);
   return !isVirtualHosted && !/^s3[.-].*amazonaws\.com(\.cn)?$/.test(url.hostname);
 }
+
+/** Undefined for Amazon S3. */
+export const s3Endpoint = (option: string | undefined): string | undefined =>
+  option || process.env['AWS_ENDPOINT_URL_S3'] || process.env['AWS_ENDPOINT_URL'];

@@ -20,7 +20,7 @@ import {
   openCloudClient,
 } from '../../lib/http/index.ts';
 import { type Driver, type Page, ServiceError } from './remote_store.ts';
-import { usesPathStyle } from './s3_addressing.ts';
+import { s3Endpoint, usesPathStyle } from './s3_addressing.ts';
 
 export interface S3Options {
   /** Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or Amazon S3. */
@@ -48,8 +48,7 @@ export async function openS3Driver(
   limits: CloudLimits,
   clock: Clock,
 ): Promise<Driver> {
-  const { env } = process;
-  const endpoint = options.endpoint || env['AWS_ENDPOINT_URL_S3'] || env['AWS_ENDPOINT_URL'];
+  const endpoint = s3Endpoint(options.endpoint);
   const forcePathStyle = usesPathStyle(endpoint, options.isVirtualHosted);
   const signerFor = (region: string): Promise<AwsSigner> =>
     createAwsSigner({ ...sigv4.initial(), region }, 's3', clock);

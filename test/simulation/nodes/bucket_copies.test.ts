@@ -132,25 +132,58 @@ for (const isSwept of [false, true])
     });
   });
 
-test('nothing moves while the nodes get the URL of a copied bucket one at a time', () =>
+const withoutMarkers = (objects: Map<string, Uint8Array>): string[] =>
+  [...objects.keys()].filter((key) => !key.startsWith('markers/'));
+
+for (const [flag, value] of [
+  ['url', 's3://copy'],
+  ['s3.endpoint', 'http://127.0.0.1:1'],
+] as const)
+  test(`nothing moves while the nodes get the ${flag} of a copied bucket one at a time`, () =>
+    BucketScene.run({ nodes: 3, shards: 4 }, async (scene) => {
+      const { bucket, nodes } = scene.cluster;
+      await scene.import([30]);
+      await scene.untilMoved();
+      const [old, keys] = [bucket.objects, [...bucket.objects.keys()]];
+      bucket.objects = new Map(old);
+      for (const [i, node] of nodes.entries()) {
+        await scene.restart({ ...flags, [`storage.bucket.${flag}`]: value }, node);
+        if (node === nodes.at(-1)) break;
+        await scene.import([20 - 10 * i]);
+        await scene.cluster.pause(15_000);
+        // The second copy includes the markers of the nodes at the old address.
+        for (const [key, bytes] of old) bucket.objects.set(key, bytes);
+        await scene.cluster.pause(15_000);
+        assert.deepEqual([old, bucket.objects].map(withoutMarkers), [keys, keys]);
+        assert.deepEqual(await scene.problems(), ['bucket_mismatch']);
+        await scene.expect((i + 2) * day);
+      }
+      old.clear();
+      await scene.untilMoved();
+      await scene.untilProblems();
+      await scene.expect(3 * day);
+      assert.equal(await scene.verify(), '');
+    }));
+
+test('blocks move to a directory that nodes mount at different paths, until one path leads to a copy', () =>
   BucketScene.run({ nodes: 3, shards: 4 }, async (scene) => {
     const { bucket, nodes } = scene.cluster;
+    const mounted = (path: string) => ({ ...flags, 'storage.bucket.url': `/mnt/${path}` });
+    for (const node of nodes) await scene.restart(mounted(node.id), node);
     await scene.import([30]);
     await scene.untilMoved();
-    const [old, keys] = [bucket.objects, [...bucket.objects.keys()]];
-    bucket.objects = new Map(old);
-    for (const [i, node] of nodes.entries()) {
-      await scene.restart({ ...flags, 'storage.bucket.url': 's3://copy' }, node);
-      if (node === nodes.at(-1)) break;
-      await scene.import([20 - 10 * i]);
-      await scene.cluster.pause(30_000);
-      assert.deepEqual([[...old.keys()], [...bucket.objects.keys()]], [keys, keys]);
-      assert.deepEqual(await scene.problems(), ['bucket_mismatch']);
-      await scene.expect((i + 2) * day);
-    }
-    old.clear();
-    await scene.untilMoved();
     await scene.untilProblems();
-    await scene.expect(3 * day);
-    assert.equal(await scene.verify(), '');
+
+    const requested: string[] = [];
+    bucket.onRequest = (_node, _operation, key) => requested.push(key);
+    await scene.restart(mounted(scene.node.id));
+    await scene.import([20]);
+    await scene.untilMoved();
+    await scene.expect(2 * day);
+    assert.doesNotMatch(requested.join(), /markers/);
+
+    bucket.objects = new Map(bucket.objects);
+    await scene.restart(mounted('copy'));
+    await scene.cluster.pause(15_000);
+    assert.deepEqual(await scene.problems(), ['bucket_mismatch']);
   }));
