@@ -53,8 +53,9 @@ export function credentialOf(
     httpClient: httpClientOf(connection),
   };
   if (managedIdentity !== undefined)
-    return new ManagedIdentityCredential(
-      managedIdentity.clientId ? { ...options, ...managedIdentity } : options,
+    return (
+      federatedCredential(managedIdentity.clientId) ??
+      new ManagedIdentityCredential(managedIdentity.clientId ? { ...options, ...managedIdentity } : options)
     );
   if (workloadIdentity !== undefined) {
     const tokenFilePath =
@@ -72,7 +73,23 @@ export function credentialOf(
       sendCertificateChain: sendChain,
     });
   }
-  return new DefaultAzureCredential(sdk?.tenantId ? { ...options, ...sdk } : options);
+  const isManagedOnly = process.env['AZURE_TOKEN_CREDENTIALS']?.toLowerCase() === 'managedidentitycredential';
+  return (
+    (isManagedOnly && federatedCredential()) ||
+    new DefaultAzureCredential(sdk?.tenantId ? { ...options, ...sdk } : options)
+  );
+}
+
+/** In a pod with a federated token, the library's managed identity turns to this credential, but with its own HTTP client. */
+function federatedCredential(managedClientId = ''): TokenCredential | undefined {
+  const { AZURE_CLIENT_ID, AZURE_TENANT_ID, AZURE_FEDERATED_TOKEN_FILE } = process.env;
+  const clientId = managedClientId || AZURE_CLIENT_ID;
+  if (!clientId || !AZURE_TENANT_ID || !AZURE_FEDERATED_TOKEN_FILE) return undefined;
+  return new WorkloadIdentityCredential({
+    clientId,
+    disableInstanceDiscovery: true,
+    httpClient: httpClientOf(undefined),
+  });
 }
 
 function httpClientOf(connection: ConnectionConfig | undefined): HttpClient {

@@ -34,8 +34,7 @@ async function openClient(scope: string, keyFile: string): Promise<AuthClient> {
   const client = await (keyFile ? auth._getApplicationCredentialsFromFilePath(keyFile) : auth.getClient());
   // Unlike Google's libraries for Go and Python, this one ignores the token_uri of a key.
   const { token_uri: tokenUrl } = (auth.jsonContent ?? {}) as { token_uri?: string };
-  const { sourceClient } = client as unknown as { sourceClient?: AuthClient };
-  for (const { transporter } of sourceClient ? [client, sourceClient] : [client]) {
+  for (const transporter of transportersOf(client as AuthClient)) {
     const request = transporter.request.bind(transporter);
     transporter.request = (options) =>
       request({
@@ -45,6 +44,17 @@ async function openClient(scope: string, keyFile: string): Promise<AuthClient> {
       });
   }
   return client;
+}
+
+interface Requester {
+  readonly transporter: AuthClient['transporter'];
+  readonly sourceClient?: Requester;
+  readonly stsCredential?: Requester;
+}
+
+/** Impersonation and the token exchange of a federated identity each have their own. */
+function transportersOf({ transporter, sourceClient, stsCredential }: Requester): Requester['transporter'][] {
+  return [transporter, ...[sourceClient, stsCredential].flatMap((one) => (one ? transportersOf(one) : []))];
 }
 
 async function fetchToken(input: string | URL | Request, init?: RequestInit): Promise<Response> {

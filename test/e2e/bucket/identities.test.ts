@@ -3,9 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { azureTokens } from '../../../src/lib/http/index.ts';
+import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { open, serve, useVariables } from './clouds.ts';
+import { open, serve, tempFile, useVariables } from './clouds.ts';
 
 const expiresOn = Math.floor(Date.now() / 1000) + 3600;
 
@@ -58,6 +60,45 @@ for (const scheme of ['gs', 'azblob']) {
     assert.equal(machine.proxied, 0);
   });
 }
+
+test('federated identities follow a network in NO_PROXY', async (context) => {
+  const token = JSON.stringify({ access_token: 'federated', token_type: 'Bearer', expires_in: 3600 });
+  const authority: string = await serve(
+    context,
+    ({ method }) => {
+      const endpoints = {
+        issuer: `${authority}/tenant/v2.0`,
+        token_endpoint: `${authority}/tenant/token`,
+        authorization_endpoint: `${authority}/tenant/authorize`,
+        jwks_uri: `${authority}/tenant/keys`,
+      };
+      return [200, method === 'POST' ? token : JSON.stringify(endpoints)];
+    },
+    firstIdentity,
+  );
+  const file = tempFile(context, 'pod');
+  const account = {
+    type: 'external_account',
+    audience: 'pool',
+    subject_token_type: 'urn:ietf:params:oauth:token-type:jwt',
+    token_url: authority,
+    credential_source: { file },
+  };
+  await startMachine(context, {
+    GOOGLE_APPLICATION_CREDENTIALS: tempFile(context, JSON.stringify(account)),
+    AZURE_AUTHORITY_HOST: authority,
+    AZURE_TENANT_ID: 'tenant',
+    AZURE_CLIENT_ID: 'client',
+    AZURE_FEDERATED_TOKEN_FILE: file,
+  });
+  for (const scheme of ['gs', 'azblob'])
+    await context.test(scheme, async (inner) => {
+      const store = await open(inner, `${scheme}://torchring`, true);
+      assert.equal(String(await store.get('k')), 'Bearer federated');
+    });
+  const tokens = azureTokens({ managedIdentity: { clientId: '' } }, { scope: `${authority}/.default` });
+  assert.equal(await tokens.get(), 'federated');
+});
 
 test('the Azure CLI is started once for many requests', async (context) => {
   const directory = testDirectory(context);
