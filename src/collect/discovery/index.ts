@@ -5,6 +5,7 @@ export { parseGroupList } from './group_list.ts';
 export {
   type KubernetesAccess,
   KubernetesClient,
+  kubeconfigCertificate,
   kubernetesAccess,
   ownNamespace,
   serviceAccountDirectory,

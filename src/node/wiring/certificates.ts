@@ -1,5 +1,6 @@
 /** Lists the certificates that a node presents: to its peers, to its HTTP clients, and to the servers in its configuration. */
 import { readFile } from 'node:fs/promises';
+import { kubeconfigCertificate } from '../../collect/discovery/index.ts';
 import { readPems } from '../../lib/rpc/index.ts';
 import type { WebSettings } from '../../server/web/index.ts';
 import { type CertificateSource, CertificateWatch } from '../../services/status/index.ts';
@@ -16,6 +17,7 @@ export function watchCertificates(
     clusterTlsCertFile: certFile,
     clusterTlsKeyFile: keyFile,
     webConfigFile,
+    kubernetesKubeconfig,
   } = context.flags;
   const own: CertificateSource[] = [];
   if (certFile !== '')
@@ -26,12 +28,17 @@ export function watchCertificates(
       source: webConfigFile,
       read: async () => ({ cert: String(web.current().tls?.context.cert) }),
     });
+  if (kubernetesKubeconfig !== '') own.push(kubeconfigSource(kubernetesKubeconfig));
   const byConfig = new WeakMap<LoadedConfig, CertificateSource[]>();
   return new CertificateWatch(() => {
     const all = byConfig.get(config()) ?? [...own, ...clientCertificates(config())];
     byConfig.set(config(), all);
     return all;
   }, context);
+}
+
+function kubeconfigSource(file: string): CertificateSource {
+  return { use: 'client', source: file, read: async () => ({ cert: await kubeconfigCertificate(file) }) };
 }
 
 /** Many sections can have a `tls_config` or an Azure AD `certificate`, so they are recognized by their fields. */
@@ -41,8 +48,17 @@ function clientCertificates({ prometheus, alertmanager, access }: LoadedConfig):
   const visit = (value: unknown, place: string): void => {
     if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
     seen.add(value);
-    const { cert, path, certFile = path, jobName, name = jobName } = value as Record<string, unknown>;
+    const {
+      cert,
+      path,
+      certFile = path,
+      kubeconfigFile,
+      jobName,
+      name = jobName,
+    } = value as Record<string, unknown>;
     const here = typeof name === 'string' && name !== '' ? `${place} ${name}` : place;
+    if (typeof kubeconfigFile === 'string' && kubeconfigFile !== '')
+      found.set(kubeconfigFile, kubeconfigSource(kubeconfigFile));
     if (!('insecureSkipVerify' in value || 'sendChain' in value))
       for (const child of value instanceof Map ? value.values() : Object.values(value)) visit(child, here);
     else if (typeof certFile === 'string' && certFile !== '')

@@ -39,7 +39,23 @@ test('a node that cannot join names each expired certificate', async (context) =
   const [cert, key] = [file('expired.pem'), file('server.key')];
   const files = { cert_file: cert, key_file: key };
   const inline = { cert: readFileSync(cert, 'utf8'), key_file: key };
-  nodes.file('prometheus.yml', JSON.stringify({ scrape_configs: [{ job_name: 'j', tls_config: inline }] }));
+  const kubeconfig = (name: string, user: object): string =>
+    nodes.file(
+      name,
+      JSON.stringify({
+        'current-context': 'c',
+        contexts: [{ name: 'c', context: { cluster: 'k', user: 'u' } }],
+        clusters: [{ name: 'k', cluster: { server: `https://${addresses[1]}` } }],
+        users: [{ name: 'u', user }],
+      }),
+    );
+  const ofJob = kubeconfig('job.kubeconfig', { 'client-certificate-data': btoa(inline.cert) });
+  const ofFlag = kubeconfig('flag.kubeconfig', { 'client-certificate': cert });
+  const jobs = [
+    { job_name: 'j', tls_config: inline },
+    { job_name: 'pods', kubernetes_sd_configs: [{ role: 'pod', kubeconfig_file: ofJob }] },
+  ];
+  nodes.file('prometheus.yml', JSON.stringify({ scrape_configs: jobs }));
   const hook = { url: `https://${addresses[1]}/`, http_config: { tls_config: files } };
   const routing = { route: { receiver: 'r' }, receivers: [{ name: 'r', webhook_configs: [hook] }] };
   const web = nodes.file('web.yml', JSON.stringify({ tls_server_config: files }));
@@ -47,6 +63,7 @@ test('a node that cannot join names each expired certificate', async (context) =
     ...memberFlags(addresses, 0),
     `--alertmanager.config.file=${nodes.file('alertmanager.yml', JSON.stringify(routing))}`,
     `--web.config.file=${web}`,
+    `--kubernetes.kubeconfig=${ofFlag}`,
     `--cluster.tls-ca-file=${cert}`,
     `--cluster.tls-cert-file=${cert}`,
     `--cluster.tls-key-file=${key}`,
@@ -69,6 +86,8 @@ test('a node that cannot join names each expired certificate', async (context) =
     ['cluster', cert],
     ['web', web],
     ['client', cert],
+    ['client', ofJob],
+    ['client', ofFlag],
     ['client', 'prometheus j #1'],
   ]) {
     assert.ok(status.includes(`The ${use} certificate of ${source} expired at 2020-01-11`), status);

@@ -19,6 +19,12 @@ export function kubernetesAccess(kubeconfigFile = ''): KubernetesAccess {
   return { apiServer: '', kubeconfigFile, httpClientConfig: httpClient().initial() };
 }
 
+/** The client certificate of the current context as PEM, or an empty text. */
+export async function kubeconfigCertificate(file: string): Promise<string> {
+  const { Kubeconfig } = await import('./kubeconfig.ts');
+  return Kubeconfig.of(file).clientCertificate();
+}
+
 export const serviceAccountDirectory = (): string =>
   process.env['TORCHRING_SERVICE_ACCOUNT_DIR'] || '/var/run/secrets/kubernetes.io/serviceaccount';
 const serviceAccountFile = (name: string): string => join(serviceAccountDirectory(), name);

@@ -94,6 +94,12 @@ export class Kubeconfig {
     };
   }
 
+  /** Runs no plugin, because a plugin renews its own certificates. */
+  async clientCertificate(): Promise<string> {
+    const { user } = await this.#currentContext();
+    return this.#pem(user.certData, user.certFile);
+  }
+
   #runPlugin({ cluster, user, pluginConfig }: Context, ca: string, clock: Clock): Promise<ExecCredential> {
     const exec: ExecConfig = user.exec;
     const config = exec.command?.includes('/') ? { ...exec, command: this.#path(exec.command) } : exec;
