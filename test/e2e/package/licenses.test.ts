@@ -23,5 +23,9 @@ for (const [name, files, library] of [
       [...linked].filter((one) => !new RegExp(`^### (lib)?${one}\n\n\\S`, 'm').test(licenses)),
       [],
     );
+    for (const notice of licenses
+      .split(/^### /m)
+      .filter((one) => /^License: LGPL/m.test(one) && !/ or MIT$/m.test(one)))
+      assert.match(notice, /^Source code: https:/m);
   });
 }
