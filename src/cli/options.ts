@@ -1,5 +1,5 @@
 /** Options and argument parsers for use by any command. */
-import { InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { QueriedNode } from './client/api_client.ts';
 
 export const basePortDefault = 9090;
@@ -15,6 +15,15 @@ export const httpConfigOption = [
   '--http.config.file <path>',
   'HTTP client configuration file (credentials and TLS), as for promtool.',
 ] as const;
+
+/** Adds a subcommand that sends requests to a node. */
+export function addNodeCommand(parent: Command, name: string, description: string): Command {
+  return parent
+    .command(name)
+    .description(description)
+    .option(...urlOption)
+    .option(...httpConfigOption);
+}
 
 export interface QueriedNodeValues {
   readonly url: string;

@@ -7,7 +7,7 @@ import { jsonBytesMax, type OwnerView, type SavedDashboard } from '../../service
 import type { ApiClient, NodeRequest } from '../client/api_client.ts';
 import { withNode } from '../client/with_node.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../options.ts';
 import { table } from './cluster/report.ts';
 import { tenantHeader } from './rules/requests.ts';
 
@@ -86,12 +86,10 @@ export function register(program: Command, cli: Cli): void {
     .command('dashboards')
     .description('Load, list, export and delete Grafana dashboards on a running cluster');
   const subcommand = (name: string, description: string): Command =>
-    parent
-      .command(name)
-      .description(description)
-      .option(...urlOption)
-      .option(...httpConfigOption)
-      .option('--tenant <name>', 'The tenant that the dashboards belong to.');
+    addNodeCommand(parent, name, description).option(
+      '--tenant <name>',
+      'The tenant that the dashboards belong to.',
+    );
   const run = (values: Values, work: (send: Send) => Promise<void>): Promise<void> =>
     withNode(values, cli, (client) => work(sender(client, values, cli)));
 

@@ -6,7 +6,7 @@ import { diskFiles } from '../../node/index.ts';
 import type { ApiClient, NodeRequest } from '../client/api_client.ts';
 import { withNode } from '../client/with_node.ts';
 import type { Cli } from '../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../options.ts';
 import { tenantHeader } from './rules/requests.ts';
 
 interface Values extends QueriedNodeValues {
@@ -26,11 +26,7 @@ interface Changed {
 
 export function registerTeamCommands(parent: Command, cli: Cli): void {
   const subcommand = (name: string, description: string): Command =>
-    parent
-      .command(name)
-      .description(description)
-      .option(...urlOption)
-      .option(...httpConfigOption)
+    addNodeCommand(parent, name, description)
       .option('--tenant <name>', 'The tenant, sent as X-Scope-OrgID.')
       .option('--team <id>', 'The team, such as user:shop; default: your own.');
   subcommand('load', "Replace a team's receivers and routes. Requires --alertmanager.teams.enable")

@@ -3,7 +3,14 @@ import { buffer } from 'node:stream/consumers';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseGoDuration } from '../../../lib/config/index.ts';
 import type { Cli } from '../../command.ts';
-import { addNames, httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
+import {
+  addNames,
+  addNodeCommand,
+  httpConfigOption,
+  type QueriedNodeValues,
+  queriedNode,
+  urlOption,
+} from '../../options.ts';
 import { withCluster } from '../history/options.ts';
 import { type CheckKind, type CheckOptions, runCheck, standardInput } from './check.ts';
 import { checkDashboards } from './dashboards.ts';
@@ -124,14 +131,9 @@ function addOtherChecks(check: Command, cli: Cli): void {
       cli.setExitCode(checkMetrics(await buffer(process.stdin), options, cli)),
     );
   for (const state of ['healthy', 'ready'])
-    check
-      .command(state)
-      .description(`Check that a node is ${state}`)
-      .option(...urlOption)
-      .option(...httpConfigOption)
-      .action(async (values: QueriedNodeValues) =>
-        cli.setExitCode(await checkProbe(`/-/${state}`, queriedNode(values), cli)),
-      );
+    addNodeCommand(check, state, `Check that a node is ${state}`).action(async (values: QueriedNodeValues) =>
+      cli.setExitCode(await checkProbe(`/-/${state}`, queriedNode(values), cli)),
+    );
   check
     .command('dashboards')
     .description('List the features of Grafana dashboards that the UI does not show')

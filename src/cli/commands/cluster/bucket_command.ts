@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import type { BucketCommand } from './bucket.ts';
 
 interface BucketValues extends QueriedNodeValues {
@@ -15,12 +15,7 @@ interface BucketValues extends QueriedNodeValues {
 export function registerBucket(cluster: Command, cli: Cli): void {
   const parent = cluster.command('bucket').description('Inspect and manage the bucket that holds old blocks');
   const add = (name: string, description: string): Command =>
-    parent
-      .command(name)
-      .description(description)
-      .option(...urlOption)
-      .option(...httpConfigOption)
-      .option('--json', 'Print the API response as JSON.');
+    addNodeCommand(parent, name, description).option('--json', 'Print the API response as JSON.');
   const run = async (values: BucketValues, work: (bucket: BucketCommand) => Promise<void>): Promise<void> => {
     const { BucketCommand } = await import('./bucket.ts');
     await withNode(values, cli, (client) =>

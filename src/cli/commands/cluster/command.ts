@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import { registerBucket } from './bucket_command.ts';
 import { runCluster } from './cluster.ts';
 import { registerDrill } from './drill_command.ts';
@@ -32,11 +32,7 @@ export function register(program: Command, cli: Cli): void {
     .command('cluster')
     .description('Inspect and manage a running cluster through any node');
   for (const [action, description] of Object.entries(clusterViews)) {
-    cluster
-      .command(action)
-      .description(description)
-      .option(...urlOption)
-      .option(...httpConfigOption)
+    addNodeCommand(cluster, action, description)
       .option('--json', 'Print the API response as JSON.')
       .action(async (values: QueriedNodeValues & { json?: boolean }) => {
         const asked = { action: action as keyof typeof clusterViews, json: values.json === true };
@@ -50,13 +46,11 @@ export function register(program: Command, cli: Cli): void {
   registerRecover(cluster, cli);
   registerBucket(cluster, cli);
   registerDrill(cluster, cli);
-  cluster
-    .command('verify')
-    .description(
-      'Verify all checksums, compare all replicas and repair them; exits with 3 if there are findings',
-    )
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(
+    cluster,
+    'verify',
+    'Verify all checksums, compare all replicas and repair them; exits with 3 if there are findings',
+  )
     .option('--json', 'Print the result as JSON.')
     .action(async (values: QueriedNodeValues & { json?: boolean }) => {
       await withNode(values, cli, async (client) =>
@@ -65,12 +59,7 @@ export function register(program: Command, cli: Cli): void {
     });
   for (const [name, description] of Object.entries(clusterChanges)) {
     const action = name as keyof typeof clusterChanges;
-    const command = cluster
-      .command(action)
-      .description(description)
-      .argument('<id>', "the node's id")
-      .option(...urlOption)
-      .option(...httpConfigOption);
+    const command = addNodeCommand(cluster, action, description).argument('<id>', "the node's id");
     if (action === 'drain') command.option('--wait', 'Wait until the node is drained.');
     command.action(async (nodeId: string, values: QueriedNodeValues & { wait?: boolean }) => {
       const asked = { action, nodeId, wait: values.wait === true };

@@ -6,7 +6,7 @@ import type { GapView } from '../../../server/api/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import { refusal } from './cluster.ts';
 
 const requestDeadlineMs = 15_000;
@@ -18,11 +18,11 @@ interface Values extends QueriedNodeValues {
 }
 
 export function registerGaps(cluster: Command, cli: Cli): void {
-  cluster
-    .command('gaps')
-    .description('List the times for which samples are known to be missing; exits with 3 if any were lost')
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(
+    cluster,
+    'gaps',
+    'List the times for which samples are known to be missing; exits with 3 if any were lost',
+  )
     .option('--json', 'Print the API response as JSON.')
     .addOption(
       new Option('--accept <id...>', 'Remove these gaps, so that results no longer warn of them.').conflicts(

@@ -5,7 +5,7 @@ import { formatDuration, parseDuration } from '../../../lib/model/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import { refusal } from './cluster.ts';
 import { runWait } from './wait.ts';
 
@@ -24,23 +24,15 @@ function duration(text: string): number {
 export function registerPlannedWork(cluster: Command, cli: Cli): void {
   const run = (values: QueriedNodeValues, use: (client: ApiClient) => Promise<number>): Promise<void> =>
     withNode(values, cli, async (client) => cli.setExitCode(await use(client)));
-  cluster
-    .command('wait')
-    .description('Wait until the next node may be stopped; exits with 3 at the timeout')
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(cluster, 'wait', 'Wait until the next node may be stopped; exits with 3 at the timeout')
     .addOption(
       new Option('--timeout <duration>', 'How long to wait.').argParser(duration).default(3_600_000, '1h'),
     )
     .action((values: QueriedNodeValues & { timeout: number }) =>
       run(values, (client) => runWait(values.timeout, { ...cli, client, clock: systemClock })),
     );
-  cluster
-    .command('maintenance')
-    .description('Keep the replicas of a node from being replaced while it is down')
+  addNodeCommand(cluster, 'maintenance', 'Keep the replicas of a node from being replaced while it is down')
     .argument('<id>', "the node's id")
-    .option(...urlOption)
-    .option(...httpConfigOption)
     .option('--for <duration>', 'How long from now the maintenance lasts, such as 2h.', duration)
     .addOption(new Option('--end', 'End the maintenance now.').conflicts('for'))
     .action((id: string, values: QueriedNodeValues & { for?: number; end?: boolean }, command: Command) => {

@@ -4,7 +4,7 @@ import type { RecoveryPlan } from '../../../cluster/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
 import { ApiClient, type QueriedNode } from '../../client/api_client.ts';
 import type { Cli } from '../../command.ts';
-import { addNames, httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
+import { addNames, addNodeCommand, type QueriedNodeValues, queriedNode } from '../../options.ts';
 import { refusal } from './cluster.ts';
 
 /** Longer than a node waits for its peers. */
@@ -53,13 +53,11 @@ function recoveryText(plan: RecoveryPlan, isDone: boolean): string {
 }
 
 export function registerRecover(cluster: Command, cli: Cli): void {
-  cluster
-    .command('recover')
-    .description(
-      'Form a new Raft group after most voters are lost for good; without --yes, only show the plan',
-    )
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(
+    cluster,
+    'recover',
+    'Form a new Raft group after most voters are lost for good; without --yes, only show the plan',
+  )
     .option(
       '--gone <id>',
       'A member that is down and will not return. Repeatable, or comma-separated.',

@@ -4,7 +4,7 @@ import { errorText } from '../../../lib/base/index.ts';
 import type { ReloadResult } from '../../../server/api/index.ts';
 import { ApiClient, type QueriedNode } from '../../client/api_client.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues, queriedNode } from '../../options.ts';
 
 /** Longer than a node waits for its peers. */
 const deadlineMs = 70_000;
@@ -41,11 +41,11 @@ function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): nu
 }
 
 export function registerReload(cluster: Command, cli: Cli): void {
-  cluster
-    .command('reload')
-    .description('Reload the configuration on every node; exits with 1 unless all end up with the same one')
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(
+    cluster,
+    'reload',
+    'Reload the configuration on every node; exits with 1 unless all end up with the same one',
+  )
     .option('--json', 'Print the API response as JSON.')
     .action(async (values: QueriedNodeValues & { json?: boolean }) => {
       try {

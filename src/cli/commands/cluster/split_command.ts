@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import type { SplitArguments } from './split.ts';
 
 function shardCount(text: string): number {
@@ -12,11 +12,7 @@ function shardCount(text: string): number {
 }
 
 export function registerSplit(cluster: Command, cli: Cli): void {
-  cluster
-    .command('split')
-    .description('Double the number of shards; without --yes, only show the plan')
-    .option(...urlOption)
-    .option(...httpConfigOption)
+  addNodeCommand(cluster, 'split', 'Double the number of shards; without --yes, only show the plan')
     .option('--yes', 'Carry out the plan, and wait until the split is complete.')
     .option(
       '--to <shards>',

@@ -3,20 +3,15 @@ import type { Command } from 'commander';
 import type { QueriedNode } from '../../client/api_client.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import { type ExplainArguments, explainQuery } from './explain.ts';
 
 type ExplainValues = QueriedNodeValues & Omit<ExplainArguments, 'expr' | keyof QueriedNode>;
 
 export function register(program: Command, cli: Cli): void {
-  program
-    .command('query')
-    .description('Query a running node')
-    .command('explain')
-    .description('Run a query and show its plan, with statistics per operator and node')
+  const parent = program.command('query').description('Query a running node');
+  addNodeCommand(parent, 'explain', 'Run a query and show its plan, with statistics per operator and node')
     .argument('<expr>', 'a PromQL expression')
-    .option(...urlOption)
-    .option(...httpConfigOption)
     .option('--time <time>', 'Evaluation time of an instant query; default: now.')
     .option('--start <time>', 'Start of a range query; requires --end and --step.')
     .option('--end <time>', 'End of a range query.')

@@ -4,7 +4,7 @@ import { diskFiles } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
-import { httpConfigOption, type QueriedNodeValues, urlOption, wholeNumber } from '../../options.ts';
+import { addNodeCommand, type QueriedNodeValues, wholeNumber } from '../../options.ts';
 import { parseTime, withCluster } from '../history/options.ts';
 import { backfillRules } from './backfill.ts';
 import { loadRules } from './load.ts';
@@ -69,12 +69,10 @@ export function register(program: Command, cli: Cli): void {
 }
 
 function addSubcommand(parent: Command, name: string, description: string): Command {
-  return parent
-    .command(name)
-    .description(description)
-    .option(...urlOption)
-    .option(...httpConfigOption)
-    .option('--tenant <name>', 'The tenant that the groups belong to.');
+  return addNodeCommand(parent, name, description).option(
+    '--tenant <name>',
+    'The tenant that the groups belong to.',
+  );
 }
 
 function registerStored(parent: Command, cli: Cli): void {
