@@ -198,6 +198,7 @@ export class ClusterNode implements AllParts {
         this.events.notify((hooks) => hooks.onLeader?.(leader));
         this.raft.checkLeading();
       },
+      onSoleVoterLost: (nodeId) => disk.noteSoleVoter(nodeId),
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');

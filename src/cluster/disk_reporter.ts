@@ -24,7 +24,9 @@ interface Deps {
   readonly onSettled: () => void;
 }
 
-type Loss = Extract<Note, 'freshDisk' | 'lostPower'>;
+/** In the order of reporting. */
+const allLosses = ['lostSoleVoter', 'freshDisk', 'lostPower'] as const satisfies readonly Note[];
+type Loss = (typeof allLosses)[number];
 
 const wentBackShownMs = 60 * 60_000;
 const wentBack = 'This node was started from an older copy of its data directory: its Raft log went back';
@@ -32,8 +34,8 @@ const wentBack = 'This node was started from an older copy of its data directory
 export class DiskReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
-  /** The losses that are not reported yet, worst first. */
-  readonly #losses: Loss[];
+  /** The losses that are not reported yet, with the texts of their notes. */
+  readonly #losses: Map<Loss, string>;
   /** The shards with samples that an older copy of the disk may lack. */
   #lostWithCopy: KnownGap['shards'];
   #lostPowerSinceMs: number | undefined;
@@ -42,7 +44,7 @@ export class DiskReporter {
   #isTelling = false;
   #isStopped = false;
 
-  private constructor(nodeId: string, losses: Loss[], deps: Deps) {
+  private constructor(nodeId: string, losses: Map<Loss, string>, deps: Deps) {
     this.#nodeId = nodeId;
     this.#losses = losses;
     this.#deps = deps;
@@ -64,9 +66,11 @@ export class DiskReporter {
       sinceMs = Math.min(sinceMs ?? lostPowerSinceMs, lostPowerSinceMs);
       await storage.setNote('lostPower', true, String(sinceMs));
     }
-    const losses: Loss[] = [];
-    for (const loss of ['freshDisk', 'lostPower'] as const)
-      if ((await storage.readNote(loss)) !== undefined) losses.push(loss);
+    const losses = new Map<Loss, string>();
+    for (const loss of allLosses) {
+      const text = await storage.readNote(loss);
+      if (text !== undefined) losses.set(loss, text);
+    }
     const reporter = new DiskReporter(nodeId, losses, deps);
     reporter.#lostPowerSinceMs = sinceMs;
     return reporter;
@@ -74,12 +78,12 @@ export class DiskReporter {
 
   /** Whether the table may still credit this node with the data of a former disk. */
   get isFresh(): boolean {
-    return this.#losses.includes('freshDisk');
+    return this.#losses.has('freshDisk');
   }
 
   /** Whether this node has all the data that the table lists for it. */
   get isSettled(): boolean {
-    return this.#losses.length === 0;
+    return this.#losses.size === 0;
   }
 
   stop(): void {
@@ -102,16 +106,30 @@ export class DiskReporter {
 
   /** An older copy lacks the latest samples, so it is handled like a power failure. */
   #noteOlderCopy({ state: { table } }: GroupNode): void {
-    const { clock, log, storage } = this.#deps;
+    const { clock, log } = this.#deps;
     this.#wentBackMs = clock.monotonicMs();
     log.warn(`${wentBack}; recovering the missing samples from other replicas`);
     this.#lostWithCopy = table && {
       numbers: shardsLostWithCopy(table, this.#nodeId),
       of: table.shards.length,
     };
-    if (!this.#losses.includes('lostPower')) this.#losses.push('lostPower');
-    storage.setNote('lostPower', true, String(this.#lostPowerSinceMs ?? '')).catch((error: unknown) => {
-      log.warn({ err: errorText(error) }, 'Failed to record that the data directory is an older copy');
+    void this.#note('lostPower', String(this.#lostPowerSinceMs ?? ''));
+  }
+
+  /** That node lost its disk while it was the only voter. Undefined withdraws the finding. Never rejects. */
+  async noteSoleVoter(nodeId: string | undefined): Promise<void> {
+    if (nodeId === undefined) this.#settle('lostSoleVoter');
+    else await this.#note('lostSoleVoter', nodeId);
+  }
+
+  #note(loss: Loss, text: string): Promise<void> {
+    const { log, storage } = this.#deps;
+    this.#losses.set(loss, text);
+    return storage.setNote(loss, true, text).catch((error: unknown) => {
+      log.warn(
+        { loss, err: errorText(error) },
+        'Failed to record that data was lost; a crash now would hide it',
+      );
     });
   }
 
@@ -119,8 +137,8 @@ export class DiskReporter {
   check(node: GroupNode): void {
     if (node.isCurrent && node.guard.hasGoneBack && this.#wentBackMs === undefined) this.#noteOlderCopy(node);
     if (this.#isTelling || !node.isCurrent) return;
-    if (this.isFresh && node.hasToldOfDisk) this.#settle();
-    if ((this.isSettled && node.lostSoleVoter === undefined) || this.#isStopped) return;
+    if (this.isFresh && node.hasToldOfDisk) this.#settle('freshDisk');
+    if (this.isSettled || this.#isStopped) return;
     this.#isTelling = true;
     void this.#tell(node).finally(() => {
       this.#isTelling = false;
@@ -135,13 +153,18 @@ export class DiskReporter {
       // A table from before this node joined says nothing about its disk.
       if (!(await catchUp())) return;
       const { table } = node.state;
-      if (node.lostSoleVoter !== undefined) {
+      const loss = allLosses.find((one) => this.#losses.has(one));
+      if (loss === undefined) return;
+      if (loss === 'lostSoleVoter') {
         const { shards = [] } = table ?? {};
-        await this.#recordGap(node, { numbers: [...shards.keys()], of: shards.length }, node.lostSoleVoter);
-        node.lostSoleVoter = undefined;
-        if (this.isSettled && !this.#isStopped) this.#deps.onSettled();
-      } else if (table === undefined) this.#settle();
-      else if (this.isFresh) {
+        await this.#recordGap(
+          node,
+          { numbers: [...shards.keys()], of: shards.length },
+          this.#losses.get(loss),
+        );
+        this.#settle(loss);
+      } else if (table === undefined) this.#settle(loss);
+      else if (loss === 'freshDisk') {
         const numbers = shardsLostWithDisk(node.state, nodeId);
         await this.#recordGap(node, { numbers, of: table.shards.length });
         if (numbers.length === 0 && isReliedOn(table, nodeId))
@@ -153,7 +176,7 @@ export class DiskReporter {
         if (this.#lostWithCopy !== undefined) await this.#recordGap(node, this.#lostWithCopy);
         await propose({ kind: 'powerLost', nodeId });
         await this.#recordPowerLoss(node);
-        this.#settle();
+        this.#settle(loss);
       }
     } catch (error) {
       log.warn({ err: errorText(error) }, 'Failed to report lost data to the Raft group; retrying');
@@ -202,10 +225,8 @@ export class DiskReporter {
     if (command !== undefined) await this.#deps.propose(command);
   }
 
-  /** The first of the losses has been committed. */
-  #settle(): void {
-    const loss = this.#isStopped ? undefined : this.#losses.shift();
-    if (loss === undefined) return;
+  #settle(loss: Loss): void {
+    if (this.#isStopped || !this.#losses.delete(loss)) return;
     const { log, storage, onSettled } = this.#deps;
     storage.setNote(loss, false).catch((error: unknown) => {
       log.warn(

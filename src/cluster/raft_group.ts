@@ -47,6 +47,8 @@ export interface RaftGroupHooks {
   onBootstrapped(groupId: string): void;
   onVoters(voters: readonly string[]): void;
   onLeader(leader: string | undefined, term: number): void;
+  /** Resolves when the finding is stored. Never rejects. */
+  onSoleVoterLost(nodeId: string | undefined): Promise<void>;
   /** The quorum was lost or restored. */
   onFrozen(frozen: boolean): void;
   /** After entries were applied, in log order; `changes` is empty when they changed nothing. */
@@ -239,6 +241,7 @@ export class RaftGroup implements TimedWrites {
         for (const effect of effects) {
           if (effect.kind === 'persist') await this.#timed(this.#deps.storage.persist(effect.persist));
           else if (effect.kind === 'persistBirth') await this.#deps.storage.saveBootstrap(effect.record);
+          else if (effect.kind === 'soleVoterLost') await this.#deps.hooks().onSoleVoterLost(effect.nodeId);
           else this.#carryOut(effect);
         }
         const { groupId = '' } = this.node;
@@ -251,7 +254,7 @@ export class RaftGroup implements TimedWrites {
     }
   }
 
-  #carryOut(effect: Exclude<GroupEffect, { kind: 'persist' | 'persistBirth' }>): void {
+  #carryOut(effect: Exclude<GroupEffect, { kind: 'persist' | 'persistBirth' | 'soleVoterLost' }>): void {
     const { hooks, outbox, log } = this.#deps;
     switch (effect.kind) {
       case 'send':

@@ -89,9 +89,7 @@ export class Shards {
   /** Undefined until this node has caught up for the first time since its start. */
   get committed(): ShardTable | undefined {
     const { node, disk } = this.#deps;
-    return node.isCurrent && disk.isSettled && node.lostSoleVoter === undefined
-      ? node.state.table
-      : undefined;
+    return node.isCurrent && disk.isSettled ? node.state.table : undefined;
   }
 
   /** The acting leader of this partition without a quorum, the same on all its nodes. Changes come with `onTable`. */

@@ -325,6 +325,7 @@ export class SimNode {
         break;
       case 'leader':
       case 'conflict':
+      case 'soleVoterLost':
         break;
     }
   }

@@ -96,6 +96,11 @@ export type GroupEffect =
   | RaftEffect
   | { readonly kind: 'persistBirth'; readonly record: BootstrapRecord }
   | { readonly kind: 'sendBootstrap'; readonly message: BootstrapMessage }
+  /**
+   * That node lost its disk while it was the only voter, so this log does not show what it stored alone. Undefined
+   * withdraws the finding. Must be on disk before the effects that follow.
+   */
+  | { readonly kind: 'soleVoterLost'; readonly nodeId: string | undefined }
   /** The current voters, by node ID. */
   | { readonly kind: 'voters'; readonly voters: readonly string[] }
   | Extract<BootstrapEffect, { kind: 'born' | 'conflict' }>;
@@ -163,14 +168,13 @@ export class GroupNode {
   #config: Config | undefined;
   #ticks = 0;
   #bootstrapEffects: BootstrapEffect[] = [];
+  readonly #effects: GroupEffect[] = [];
   #applied: LogPosition = { index: 0, term: 0 };
   #copiesReadAt: LogPosition | undefined;
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
   #tableAtPowerReport: ControlState['table'];
-  /** A node that lost its disk while it was the only voter. This log does not show what it stored alone. */
-  lostSoleVoter: string | undefined;
   /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
   readonly #disks = new Map<string, number>();
   #disksKnownFrom = 0;
@@ -356,7 +360,7 @@ export class GroupNode {
 
   /** The pending effects, in order. Call again only after all of them have been carried out. */
   takeEffects(): GroupEffect[] {
-    const effects: GroupEffect[] = [];
+    const effects = this.#effects.splice(0);
     for (const effect of this.#bootstrapEffects) {
       if (effect.kind === 'persist') effects.push({ kind: 'persistBirth', record: effect.record });
       else if (effect.kind === 'send') effects.push({ kind: 'sendBootstrap', message: effect.message });
@@ -526,8 +530,7 @@ export class GroupNode {
     const votes = voters.includes(this.selfId);
     // The sole voter may have admitted a third node that this log does not show, so gossip gets time to reveal it.
     if (!votes && (this.#leaderlessTicks < thirdNodeWaitTicks || alive.some(isThird))) {
-      raft.inherit(other, undefined);
-      this.lostSoleVoter = undefined;
+      if (raft.inherit(other, undefined)) this.#effects.push({ kind: 'soleVoterLost', nodeId: undefined });
       return;
     }
     const heir = alive.find(({ id, raftId }) => id === nodeOf(other) && raftId !== other);
@@ -536,8 +539,8 @@ export class GroupNode {
     // A third node may have become a voter and committed entries that are not in this log.
     if (members.some(isThird)) return;
     if (!votes && !members.some(({ id }) => id === nodeId)) return;
-    if (!votes) this.lostSoleVoter = heir.id;
-    raft.inherit(other, heir.raftId);
+    if (raft.inherit(other, heir.raftId) && !votes)
+      this.#effects.push({ kind: 'soleVoterLost', nodeId: heir.id });
   }
 
   #keepVoters(raft: RaftCore): void {

@@ -160,13 +160,14 @@ export class RaftCore {
 
   /**
    * The only other voter, `of`, has lost its disk: this node now counts `id` in its place; undefined reverts that. With
-   * no third voter, this log has all surviving committed entries. No effect on a leader.
+   * no third voter, this log has all surviving committed entries. No effect on a leader. Returns whether it had one.
    */
-  inherit(of: string, id: string | undefined): void {
+  inherit(of: string, id: string | undefined): boolean {
     const others = this.#log.config.voters.filter((voter) => voter !== this.#settings.selfId);
-    if (others.join() !== of || this.#role === 'leader' || id === this.#heir) return;
+    if (others.join() !== of || this.#role === 'leader' || id === this.#heir) return false;
     this.#heir = id;
     if (this.#role !== 'follower') this.#becomeFollower(this.#term, undefined);
+    return true;
   }
 
   /** Replaces the log by the first snapshot of a new generation. */

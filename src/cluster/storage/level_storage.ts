@@ -43,8 +43,9 @@ export interface SalvagedRaft {
  * What a node keeps until the Raft group has recorded it. `freshDisk`: the data that the shard table lists
  * for this node was on another disk. `lostPower`: the latest writes may be gone; its text is the time from which, if that is known. `unlistedData`: samples were stored
  * here without a quorum. `pendingGaps`: the gaps that were found here, as JSON. `probe` never holds: clearing it times the disk.
+ * `lostSoleVoter`: the node that its text names lost its disk while it was the only voter.
  */
-export type Note = 'freshDisk' | 'lostPower' | 'unlistedData' | 'pendingGaps' | 'probe';
+export type Note = 'freshDisk' | 'lostPower' | 'lostSoleVoter' | 'unlistedData' | 'pendingGaps' | 'probe';
 
 export interface ClusterStorage extends RaftStorage, BootstrapStorage {
   /** Where present, `persist` resolves even if the disk refuses, and nothing may be promised to a peer while `failure` is set. */

@@ -94,6 +94,30 @@ test('a node that gave up its vote continues with the other after that one has l
   await cluster.world.runUntil(run());
 });
 
+test("the loss of the sole voter's disk is a gap even if the other node crashes before it has reported it", async () => {
+  const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const [resigned, voter] = cluster.nodes as [VirtualNode, VirtualNode];
+    await resigned.stop();
+    await cluster.pause(10_000);
+    voter.loseDisk();
+    cluster.table = { version: 0, shards: [] };
+    await Promise.all([resigned.start(), voter.start()]);
+    const raft = resigned.cluster?.raft;
+    assert.ok(raft);
+    // Holds back the report until the group has new voters, after which nothing shows the loss.
+    raft.catchUp = () => new Promise(() => undefined);
+    await cluster.pause(minuteMs / 2);
+    assert.deepEqual([raft.group()?.voters.length, resigned.services?.gaps.list], [2, []]);
+    resigned.kill();
+    await resigned.start();
+    await cluster.whole();
+    assert.partialDeepStrictEqual(resigned.services?.gaps.list, [{ cause: 'disk_lost', nodes: [voter.id] }]);
+  };
+  await cluster.world.runUntil(run());
+});
+
 test('a node that gave up its vote leaves leadership to a third node that has joined since', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
   const run = async (): Promise<void> => {
