@@ -130,8 +130,7 @@ for (const archive of archivesSince('0.5.0')) {
     await node.ready();
     const warnings = async () => (await query(node.url, 'archived[1d]', maxTime / 1000)).warnings;
     await node.waitFor('the warning', async () => String(await warnings()).includes(`see gap ${id}`));
-    // The node was stopped before its store had noted the gap's ID, so the store commits the gap once more.
-    await node.waitFor('the store has committed its loss', () => node.hasProblem('data_quarantined'));
+    // The node was stopped before its store had noted the gap's ID. The store must not commit the gap again.
     assert.partialDeepStrictEqual(await gapsOf(node), released);
     await runCommand(currentProgram, node, 'cluster', 'gaps', '--accept', id);
     await node.waitFor('the warning ends', async () => (await warnings()) === undefined);

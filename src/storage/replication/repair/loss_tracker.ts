@@ -89,8 +89,10 @@ export class LossTracker {
       follow(state);
       return;
     }
-    if (!this.#isReported && this.#reporting === undefined)
+    if (!this.#isReported && this.#reporting === undefined) {
+      this.#recognizeGaps(state);
       this.#isReported = this.#damaged.length + startProbes(state, this.#hosted).size === 0;
+    }
     if (this.#isReported) {
       follow(state);
       this.#advance(state);
@@ -145,19 +147,24 @@ export class LossTracker {
     if (this.#isReported && this.#latest !== undefined) await this.#commitGaps(this.#latest);
   }
 
-  async #commitGaps({ self, table }: ClusterState): Promise<void> {
+  /** The node may have stopped between committing a gap and saving its ID. */
+  #recognizeGaps(state: ClusterState): void {
+    for (const { integrity, incident } of this.#incidents()) {
+      const gap = unlistedGap(incident, state);
+      if (gap === undefined || !state.gaps?.some((one) => gapId(one) === gapId(gap))) continue;
+      incident.gapId = gapId(gap);
+      this.#publish(incident, integrity, 'data_quarantined');
+    }
+  }
+
+  async #commitGaps(state: ClusterState): Promise<void> {
     const { control, clock, signal } = this.#deps;
     for (const { integrity, incident } of this.#incidents()) {
-      const lost = unlistedLosses(incident);
-      if (lost.length === 0) continue;
-      const gap: KnownGap = {
-        cause: incident.isLostDisk ? 'disk_lost' : 'damaged',
-        fromMs: Math.floor(Math.max(0, Math.min(...lost.map(({ fromMs }) => fromMs)))),
-        toMs: Math.ceil(Math.max(...lost.map(({ toMs }) => toMs))),
-        nodes: [self],
-        shards: { numbers: [...shardsOf(lost)].sort((a, b) => a - b), of: table.shards.length },
-      };
+      const gap = unlistedGap(incident, state);
+      if (gap === undefined) continue;
       await callThread(control, commitGapCall, gap);
+      // The operator can accept the gap from now on, so no later start may commit it again. `#publish` logs a failure.
+      integrity.save({ ...incident, gapId: gapId(gap) }).catch(() => undefined);
       // Other nodes learn of the gap a moment later.
       await delay(clock, tableValidMs, signal);
       incident.gapId = gapId(gap);
@@ -251,6 +258,18 @@ const shardsOf = (losses: readonly Loss[]): Set<number> => new Set(losses.map(({
 
 const unlistedLosses = ({ gapId, losses = [] }: Incident): Loss[] =>
   gapId === undefined ? losses.filter(({ state }) => state === 'lost') : [];
+
+function unlistedGap(incident: Incident, { self, table }: ClusterState): KnownGap | undefined {
+  const lost = unlistedLosses(incident);
+  if (lost.length === 0) return undefined;
+  return {
+    cause: incident.isLostDisk ? 'disk_lost' : 'damaged',
+    fromMs: Math.floor(Math.max(0, Math.min(...lost.map(({ fromMs }) => fromMs)))),
+    toMs: Math.ceil(Math.max(...lost.map(({ toMs }) => toMs))),
+    nodes: [self],
+    shards: { numbers: [...shardsOf(lost)].sort((a, b) => a - b), of: table.shards.length },
+  };
+}
 
 const logLevels = { data_lost: 'error', replica_damaged: 'warn', data_quarantined: 'info' } as const;
 
