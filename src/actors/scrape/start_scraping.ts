@@ -21,6 +21,7 @@ export function startScraping(
   const { read } = markerAccess(storage);
   const gaps = new ScrapeGaps({ ...parts, staleness, read, shardOf: (labels) => router.shardOf(labels) });
   staleness.onVanished = (writer) => gaps.interrupted(writer, parts.clock.nowMs());
+  staleness.onGap = parts.reportGap;
   const scrapes = new ScrapeManager(view, hosted, router, {
     ...parts,
     staleness,

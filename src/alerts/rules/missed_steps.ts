@@ -4,7 +4,14 @@
  * output tells where another node stopped.
  */
 import { type Clock, CodedError } from '../../lib/base/index.ts';
-import { isStaleAt, Matcher, MatchType, metricNameLabel, type SeriesColumns } from '../../lib/model/index.ts';
+import {
+  isStaleAt,
+  Matcher,
+  MatchType,
+  metricNameLabel,
+  outageMsMax,
+  type SeriesColumns,
+} from '../../lib/model/index.ts';
 import { PartialDataError } from './errors.ts';
 import type { RecordingRule } from './recording_rule.ts';
 import { completeTimes, readBytesMax, type StepInputs } from './step_inputs.ts';
@@ -12,8 +19,6 @@ import type { SeriesReader, VectorSample } from './types.ts';
 
 const stepsMax = 60;
 const ageMsMax = 3_600_000;
-/** How far back a restarted node looks for the beginning of a gap. */
-const outageMsMax = 7 * 86_400_000;
 /** The longest that catch-up may delay the current step, excluding waits for the cluster. */
 const budgetMs = 15_000;
 /**

@@ -11,6 +11,7 @@ import {
   lowerBound,
   type Matcher,
   metricNameLabel,
+  outageMsMax,
   type SeriesColumns,
   scopeTest,
   setStaleNaN,
@@ -21,6 +22,7 @@ import {
   heartbeatName,
   isOnSchedule,
   matchersOf,
+  type RuleWriter,
   selectorOf,
   type TargetWriter,
   type Writer,
@@ -139,6 +141,30 @@ export async function abandonedSeries(search: Search, times: Float64Array | unde
     }
   });
   return { markers: markers.finish(), isContinued: foreignMs > ownMs };
+}
+
+/**
+ * For a rule that was removed during an outage: markers for its series that have left the lookback, without which the
+ * rule would seem to have been due until it is added again. They are placed at `endMs`, because older times may be
+ * closed to writes. `lastMs` is the rule's last run, if that had results.
+ */
+export async function expiredSeries(
+  writer: RuleWriter,
+  search: Search,
+  endMs: number,
+): Promise<{ markers: WriteBatch; lastMs: number | undefined }> {
+  const range = rangeOf({ ...search, lookbackMs: outageMsMax });
+  const found = await search.read({ matchers: matchersOf(writer.selector), ...range, isNewestOnly: true });
+  const own = found.filter((series) => isOnSchedule(writer, newestMs(series)));
+  const latestMs = own.reduce((max, series) => Math.max(max, newestMs(series)), 0);
+  const markerMs = endMs - ((endMs - writer.phaseMs) % writer.intervalMs);
+  const markers = new WriteBatchBuilder();
+  let lastMs: number | undefined;
+  await forEachPaced(await liveSeries({ ...search, read: async () => own }), search, (series) => {
+    if (newestMs(series) === latestMs) lastMs = latestMs;
+    if (newestMs(series) < markerMs) mark(markers, series, markerMs);
+  });
+  return { markers: markers.finish(), lastMs };
 }
 
 /** Only the labels tell such series from those of other targets, so the selector must be the target's own. */

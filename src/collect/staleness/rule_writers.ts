@@ -1,5 +1,11 @@
 /** The writers of rule groups: one for each name that a group records or alerts under. */
-import { type Labels, metricNameLabel, type SeriesScope, scopeTest } from '../../lib/model/index.ts';
+import {
+  type KnownGap,
+  type Labels,
+  metricNameLabel,
+  type SeriesScope,
+  scopeTest,
+} from '../../lib/model/index.ts';
 import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
 
 const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
@@ -57,6 +63,11 @@ function commonSelector(rules: readonly RuleOutput[]): Selector {
     rules.every((rule) => rule.labels.get(label) === value),
   );
   return [[metricNameLabel, [name]], ...common];
+}
+
+export function gapSeriesOf({ selector: [names, ...others] }: RuleWriter): NonNullable<KnownGap['series']> {
+  const labels = Object.fromEntries(others.map(([name, [value = '']]) => [name, value]));
+  return (names?.[1] ?? []).map((name) => ({ [metricNameLabel]: name, ...labels }));
 }
 
 /** The rule writers of the whole configuration, wherever they run. */

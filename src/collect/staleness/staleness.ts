@@ -5,13 +5,21 @@
  * successor's first run or once it is clear that there is no successor. See docs/design/ingestion.md.
  */
 import { setMaxListeners } from 'node:events';
-import { delay, errorText } from '../../lib/base/index.ts';
-import { Labels, metricNameLabel } from '../../lib/model/index.ts';
-import { abandonedSeries, readAll, replacedSeries, type Successor, scrapeTimes } from './ended_series.ts';
+import { CodedError, delay, errorText } from '../../lib/base/index.ts';
+import { type KnownGap, Labels, metricNameLabel, missedBetween } from '../../lib/model/index.ts';
+import {
+  abandonedSeries,
+  expiredSeries,
+  type ReadSeries,
+  readAll,
+  replacedSeries,
+  type Successor,
+  scrapeTimes,
+} from './ended_series.ts';
 import { type MarkerDeps, MarkerJobs } from './marker_jobs.ts';
 import { changedGroups, type PushTakeover, pushedWriter, pushHeartbeatName } from './pushed_groups.ts';
-import { ConfiguredRules, type GroupOutput } from './rule_writers.ts';
-import { decodeWriter, type TargetWriter, type Writer } from './writer.ts';
+import { ConfiguredRules, type GroupOutput, gapSeriesOf } from './rule_writers.ts';
+import { decodeWriter, type RuleWriter, type TargetWriter, type Writer } from './writer.ts';
 
 /** The writers that are listed in this worker's shards, as texts by ID. */
 export interface WriterLists {
@@ -80,6 +88,8 @@ export class Staleness {
   isConfigPartial = false;
   /** Called for a listed target that has disappeared while it was not running in this worker. */
   onVanished: (writer: TargetWriter) => void = () => undefined;
+  /** Called with the steps that a rule missed in the outage during which it was removed. */
+  onGap: (gap: KnownGap) => void = () => undefined;
   readonly #lists: WriterLists;
   readonly #deps: MarkerDeps;
   readonly #jobs: MarkerJobs;
@@ -87,6 +97,8 @@ export class Staleness {
   readonly #ending = new Map<string, AbortController>();
   readonly #stop = new AbortController();
   #rules: ConfiguredRules | undefined;
+  /** On the monotonic clock. */
+  #configuredSinceMs: number | undefined;
 
   constructor(lists: WriterLists, deps: MarkerDeps) {
     this.#lists = lists;
@@ -103,6 +115,7 @@ export class Staleness {
   /** All configured groups, wherever they run. */
   setRules(groups: readonly GroupOutput[]): void {
     this.#rules = new ConfiguredRules(groups);
+    this.#configuredSinceMs ??= this.#deps.clock.monotonicMs();
     this.review();
   }
 
@@ -157,7 +170,7 @@ export class Staleness {
       const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
       if (!isKnown) continue;
       if (writer.kind === 'target') this.onVanished(writer);
-      this.#end(writer, shard, false);
+      this.#end(writer, shard, false, true);
     }
     if (foreign.length > 0) this.#lists.remove(shard, foreign).catch(() => undefined);
   }
@@ -206,7 +219,7 @@ export class Staleness {
     // A writer that has not run yet does not know its series.
     const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
     if (listed?.kind === 'target') this.onVanished(listed);
-    this.#end(listed ?? describe(), shard, isLocal);
+    this.#end(listed ?? describe(), shard, isLocal, listed !== undefined);
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
@@ -275,7 +288,7 @@ export class Staleness {
     );
   }
 
-  #end(writer: Writer, shard: number, isLocal: boolean): void {
+  #end(writer: Writer, shard: number, isLocal: boolean, hasVanished = false): void {
     const { id } = writer;
     const isEnded = (): boolean =>
       (isLocal || (this.#lists.owns(shard) && this.#belongsTo(writer, shard))) &&
@@ -284,13 +297,43 @@ export class Staleness {
     const ending = new AbortController();
     this.#ending.set(id, ending);
     const end = async (): Promise<void> => {
+      const { clock, lookbackMs } = this.#deps;
+      const endMs = Math.floor(clock.nowMs());
+      const mayFollowOutage =
+        hasVanished && clock.monotonicMs() < (this.#configuredSinceMs ?? 0) + lookbackMs;
       await this.#markAbandoned(writer, isEnded, ending.signal);
+      if (writer.kind === 'rule' && mayFollowOutage)
+        await this.#markExpired(writer, endMs - writer.queryOffsetMs, isEnded, ending.signal);
       if (!ending.signal.aborted && !isLocal && isEnded()) await this.#lists.remove(shard, [id]);
     };
     // After a failure the writer is still listed, and the next review finds it.
     end()
       .catch(() => undefined)
       .finally(() => this.#ending.get(id) === ending && this.#ending.delete(id));
+  }
+
+  #markExpired(
+    writer: RuleWriter,
+    endMs: number,
+    isEnded: () => boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const read: ReadSeries = async (request) => {
+      const { series, isIncomplete } = await this.#deps.read(request, signal);
+      if (isIncomplete) throw new CodedError('unavailable', "the rule's results cannot be read in full");
+      return series;
+    };
+    return this.#jobs.run(
+      writer,
+      async (search) => {
+        if (!isEnded() || this.#rules?.successorIntervalMs(writer) !== undefined) return undefined;
+        const { markers, lastMs = endMs } = await expiredSeries(writer, { ...search, read }, endMs);
+        const range = missedBetween(lastMs, endMs, { intervalMs: writer.intervalMs, startedMs: endMs });
+        if (range !== undefined) this.onGap({ cause: 'rule_steps', ...range, series: gapSeriesOf(writer) });
+        return markers;
+      },
+      signal,
+    );
   }
 
   /** Rejects when aborted. */

@@ -175,6 +175,7 @@ export {
   type KnownGap,
   maySelect,
   missedBetween,
+  outageMsMax,
   withGap,
   withoutDiskOf,
   withoutFilled,

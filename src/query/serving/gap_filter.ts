@@ -45,7 +45,6 @@ const marginMs = 86_400_000;
 const inputsMax = 32;
 /** The panels of a dashboard repeat their selectors at each refresh. */
 const verdictMs = 60_000;
-const endedMs = 5 * 60_000;
 const verdictCharsMax = 1 << 20;
 
 export class GapFilter {
@@ -120,12 +119,9 @@ export class GapFilter {
 
   /** Whether the read has a series of the gap. Undefined if no series tells. */
   async #verdict(gap: KnownGap, read: Read, reader: Reader): Promise<boolean | undefined> {
-    if (gap.series === undefined && !isRuleGap(gap)) return true;
+    if (gap.series === undefined && gap.metricFilter === undefined) return true;
     const name = metricNameOf(read.matchers);
-    if (name !== undefined && isRuleGap(gap)) {
-      if (this.#hasMetric(gap, name)) return true;
-      if (gap.series !== undefined) return false;
-    }
+    if (name !== undefined && isRuleGap(gap)) return hasMetric(gap, name);
     if (this.#clock.monotonicMs() >= this.#verdictsUntilMs || this.#verdictChars > verdictCharsMax) {
       this.#verdicts.clear();
       this.#verdictChars = 0;
@@ -151,32 +147,16 @@ export class GapFilter {
     const jobs = gap.series?.map((labels) => labels['job']);
     const ofJobs = jobs?.every((job) => job !== undefined) ? [Matcher.oneOf('job', new Set(jobs))] : [];
     const names = await metricNames([...read.matchers, ...ofJobs], near, reader);
-    if (names.some((name) => this.#hasMetric(gap, name))) return true;
-    if (gap.series === undefined && (await this.#hasEnded(names, reader))) return true;
+    if (names.some((name) => hasMetric(gap, name))) return true;
     const whole = { fromMs: Math.min(near.fromMs, read.fromMs), toMs: Math.max(near.toMs, read.toMs) };
     return names.length > 0 || (await metricNames(read.matchers, whole, reader)).length > 0
       ? false
       : undefined;
   }
-
-  /** A metric that nothing writes any more may be that of a removed rule. */
-  async #hasEnded(names: readonly string[], reader: Reader): Promise<boolean> {
-    if (names.length === 0) return false;
-    const toMs = this.#clock.nowMs();
-    const current = await metricNames(
-      [Matcher.oneOf(metricNameLabel, new Set(names))],
-      { fromMs: toMs - endedMs, toMs },
-      reader,
-    );
-    return current.length < names.length;
-  }
-
-  /** A gap of too many rules to list has the results of all rules. A colon marks those of a rule that was removed. */
-  #hasMetric(gap: KnownGap, name: string): boolean {
-    if (!maySelect(gap, [Matcher.create('=', metricNameLabel, name)])) return false;
-    return gap.series !== undefined || this.#rules.has(name) || name.includes(':');
-  }
 }
+
+const hasMetric = (gap: KnownGap, name: string): boolean =>
+  maySelect(gap, [Matcher.create('=', metricNameLabel, name)]);
 
 /** Rejects if a shard cannot be read. */
 async function metricNames(

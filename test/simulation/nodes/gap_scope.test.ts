@@ -11,14 +11,14 @@ async function warnings(scene: RulesScene, expr: string, atMs = scene.nowMs): Pr
 }
 
 /** Resolves with the middle of the outage. */
-async function outage(scene: RulesScene, meanwhile?: () => Promise<void>): Promise<number> {
+async function outage(scene: RulesScene, meanwhile?: () => Promise<void>, minutes = 20): Promise<number> {
   const { node, cluster, nowMs } = scene;
   await node.stop();
-  await cluster.pause(20 * minuteMs);
+  await cluster.pause(minutes * minuteMs);
   await meanwhile?.();
   await node.start();
   await cluster.pause(30_000);
-  return nowMs + 10 * minuteMs;
+  return nowMs + (minutes / 2) * minuteMs;
 }
 
 function configure(
@@ -67,6 +67,32 @@ test('a gap covers the jobs that were due, for the time that they were due', () 
     assert.deepEqual([await warnings(scene, 'added[1h]'), await warnings(scene, 'removed[2m]')], ['', '']);
   }));
 
+for (const [downMinutes, isAddedInOutage] of [
+  [20, false],
+  [300, true],
+] as const) {
+  test(`a rule that is removed during an outage of ${downMinutes} minutes has no gap from then until it returns`, () => {
+    const both = [
+      { record: 'one', expr: 'vector(1)' },
+      { alert: 'Always', expr: 'vector(1)', for: '5s' },
+    ];
+    const rules = JSON.stringify({ groups: [{ name: 'g', interval: '5s', rules: both }] });
+    return RulesScene.run({ rules, targets: 1 }, async (scene) => {
+      const { cluster } = scene;
+      await cluster.pause(30_000);
+      const middleMs = await outage(scene, () => cluster.reload({ rules: 'groups: []' }), downMinutes);
+      await cluster.pause(2 * minuteMs);
+      const removedMs = scene.nowMs;
+      await (isAddedInOutage ? outage(scene, () => cluster.reload({ rules })) : cluster.reload({ rules }));
+      await cluster.pause(30_000);
+      for (const selector of ['one[1m]', 'ALERTS[1m]']) {
+        assert.match(await warnings(scene, selector, middleMs), /rule results are missing/, selector);
+        assert.equal(await warnings(scene, selector, removedMs), '', selector);
+      }
+    });
+  });
+}
+
 test('series that keep their own job and instance have the gap of their target', () =>
   RulesScene.run({}, async (scene) => {
     const selectors = [...'abcdef'].map((id) => `far{job="far",instance="${id}"}`);
@@ -113,10 +139,13 @@ for (const [padding, isListed] of [
       await scene.cluster.pause(50_000);
       for (const selector of [...names, '{__name__=~"r1.*"}'])
         assert.match(await warnings(scene, `${selector}[5m]`), /rule results are missing/);
-      for (const selector of ['up', 'info', '{job="targets"}', ...(isListed ? ['healthy'] : [])])
+      for (const selector of ['up', 'info', '{job="targets"}', 'healthy'])
         assert.equal(await warnings(scene, `${selector}[5m]`), '', selector);
       await scene.cluster.reload({ rules: 'groups: []' });
+      await outage(scene, undefined, 0);
+      assert.match(await warnings(scene, `${names[0]}[1h]`), /rule results are missing/, 'just removed');
       await scene.cluster.pause(7 * minuteMs);
+      assert.equal(await warnings(scene, 'info[1h]'), '', 'a pushed metric that has ended');
       assert.deepEqual(await scene.query(`${names[0]}`), []);
       assert.match(await warnings(scene, `${names[0]}[1h]`), /rule results are missing/, 'a removed rule');
       assert.doesNotMatch(await warnings(scene, 'up[1h]'), /rule results/);

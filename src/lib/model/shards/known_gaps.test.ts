@@ -90,3 +90,13 @@ test('a list of too many series keeps their job', () => {
     { job: 'otel' },
   ]);
 });
+
+test('a gap of too many rules to list still tells their metrics from others of their job', () => {
+  const series = Array.from({ length: 3_000 }, (_, i) => ({ __name__: `rule_${i}`, job: 'api' }));
+  const [gap, ...others] = [series.slice(0, 1), series.slice(1, 1_500), series.slice(1_500)]
+    .map((part): KnownGap => ({ cause: 'rule_steps', fromMs: 0, toMs: 60_000, series: part }))
+    .reduce<readonly KnownGap[]>(withGap, []);
+  assert.ok(gap && others.length === 0);
+  assert.ok(series.every((labels) => maySelect(gap, named(labels.__name__))));
+  assert.ok(!['up', 'sent:rate5m', 'rule_3000'].some((name) => maySelect(gap, named(name))));
+});

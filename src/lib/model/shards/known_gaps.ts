@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { metricNameLabel } from '../labels/labels.ts';
 import { type Matcher, metricNameOf } from '../labels/matcher.ts';
+import { mayHaveMetric, metricFilterOf } from './metric_filter.ts';
 
 /** The first three causes lose stored samples. With the others, the samples never reached the disk. */
 export type GapCause =
@@ -26,8 +27,10 @@ export interface KnownGap {
   readonly nodes?: readonly string[];
   /** Ascending shard numbers out of `of`. Each includes the shards later split from it. Absent: all shards. */
   readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
-  /** Absent: all series of the shards, or for a gap of rules, the results of all rules. */
+  /** Absent: all series of the shards. */
   readonly series?: readonly GapSeries[];
+  /** Replaces `series` in a gap of too many rules to list. */
+  readonly metricFilter?: string;
   /** Without `series`: the metrics that a backfill has completed. */
   readonly backfilled?: readonly string[];
 }
@@ -51,6 +54,7 @@ const ids = new WeakMap<KnownGap, string>();
 export function gapId(gap: KnownGap): string {
   const { cause, fromMs, toMs, nodes, shards, series, backfilled = [] } = gap;
   const contents = [cause, fromMs, toMs, nodes, shards?.numbers, shards?.of, series, ...backfilled];
+  if (gap.metricFilter !== undefined) contents.push(gap.metricFilter);
   const id = ids.get(gap) ?? hash('sha256', JSON.stringify(contents)).slice(0, 8);
   ids.set(gap, id);
   return id;
@@ -60,8 +64,13 @@ export const hasShard = ({ shards }: KnownGap, shard: number): boolean =>
   shards === undefined || shards.numbers.includes(shard % shards.of);
 
 /** Whether a series that passes all the matchers can be among those of the gap. */
-export function maySelect({ series, backfilled }: KnownGap, matchers: readonly Matcher[]): boolean {
-  if (backfilled?.includes(metricNameOf(matchers) ?? '')) return false;
+export function maySelect(
+  { series, metricFilter, backfilled }: KnownGap,
+  matchers: readonly Matcher[],
+): boolean {
+  const name = metricNameOf(matchers);
+  if (backfilled?.includes(name ?? '')) return false;
+  if (metricFilter !== undefined) return name === undefined || mayHaveMetric(metricFilter, name);
   const passes = (labels: GapSeries): boolean =>
     matchers.every((one) => !Object.hasOwn(labels, one.name) || one.matches(labels[one.name] as string));
   return series === undefined || series.some(passes);
@@ -187,8 +196,20 @@ function joined(a: KnownGap, b: KnownGap): KnownGap {
     toMs: Math.max(a.toMs, b.toMs),
     ...(a.nodes && isSame(a.nodes, b.nodes) && { nodes: a.nodes }),
     ...(a.shards && b.shards && { shards: { numbers, of } }),
-    ...(a.series && b.series && { series: [...a.series, ...b.series] }),
+    ...(a.series && b.series ? { series: [...a.series, ...b.series] } : filterFor([a, b])),
   });
+}
+
+const hasNames = (series: KnownGap['series']): boolean =>
+  series?.every((labels) => metricNameLabel in labels) === true;
+
+/** Undefined if one of the gaps may have any metric. */
+function filterFor(gaps: readonly KnownGap[]): Pick<KnownGap, 'metricFilter'> | undefined {
+  if (!gaps.every(({ series, metricFilter }) => metricFilter !== undefined || hasNames(series)))
+    return undefined;
+  const names = gaps.flatMap(({ series = [] }) => series.map((labels) => labels[metricNameLabel] as string));
+  const filters = gaps.flatMap(({ metricFilter }) => metricFilter ?? []);
+  return { metricFilter: metricFilterOf(names, filters) };
 }
 
 const fits = (list: readonly unknown[]): boolean => Buffer.byteLength(JSON.stringify(list)) <= seriesBytesMax;
@@ -206,12 +227,13 @@ function widened(series: readonly GapSeries[]): readonly GapSeries[] | undefined
 
 function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
   const fitting = series && widened(series);
+  const filter = series && isRuleGap(gap) && !hasNames(fitting) ? filterFor([{ ...gap, series }]) : undefined;
   return {
     ...gap,
     fromMs: Math.floor(gap.fromMs),
     toMs: Math.ceil(gap.toMs),
     ...(shards && shards.numbers.length <= shardsMax && { shards }),
-    ...(fitting && { series: fitting }),
+    ...(filter ?? (fitting && { series: fitting })),
   };
 }
 
@@ -219,6 +241,8 @@ function bounded({ shards, series, ...gap }: KnownGap): KnownGap {
 const failoverMs = 30_000;
 const restartMs = 300_000;
 const missedMin = 3;
+/** How far back a restarted node looks for the beginning of a rule's gap. */
+export const outageMsMax: number = 7 * 86_400_000;
 
 /**
  * The range of missed samples between two samples of a series with interval `intervalMs`. Undefined if it is within a

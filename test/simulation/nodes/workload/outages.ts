@@ -167,31 +167,24 @@ export class Outages {
 
   async #check(source: Source): Promise<void> {
     const { cluster, world } = this.#clients;
-    const { metric, kind, input, due } = source;
+    const { metric, kind, input } = source;
     const holes = await this.#holesOf(source);
     if (holes === undefined) return;
     const whole: Span = [this.#startMs, this.#nowMs];
     // Any job may have exposed an unknown metric during its gap.
     const unscraped = input === undefined ? holes : ((await this.#holesOf(input)) ?? [whole]);
-    // A rule that was removed during an outage has no staleness markers, so its gap lasts until it is added again.
-    const unrecorded = holes.map(([fromMs, toMs]): Span => {
-      const next = due.find((_, i) => due[i - 1]?.[1] === toMs);
-      return [fromMs, next?.[0] ?? toMs];
-    });
     const starts = Array.from({ length: windows }, () => Math.floor(world.between(...whole)));
     for (const [fromMs, toMs] of [whole, ...starts.map((ms): Span => [ms, ms + windowMs])]) {
       const { gaps } = await this.#read(source, [fromMs, toMs]);
       for (const text of gaps) {
         const isOfScrapes = text.includes(describeGap({ cause: 'not_scraped' }));
-        const reasons = isOfScrapes ? unscraped : kind === 'recorded' ? unrecorded : [];
+        const reasons = isOfScrapes ? unscraped : kind === 'recorded' ? holes : [];
         if (!reasons.some(([a, b]) => a - mergedMs <= toMs && b + mergedMs >= fromMs))
           cluster.fault(`${metric} missed nothing from ${fromMs} to ${toMs}, but warns: ${text}`);
       }
       if (gaps.length === 0) this.#clients.count(`complete ${kind} results`);
     }
     for (const [fromMs, toMs] of holes.filter(([a, b]) => b - a > holeMs.most)) {
-      // A rule finds its gap at its next result, which a removed one never has.
-      if (kind === 'recorded' && due.some(([, endMs]) => endMs === toMs)) continue;
       const middleMs = Math.floor((fromMs + toMs) / 2);
       if ((await this.#read(source, [middleMs, middleMs + windowMs])).gaps.length === 0)
         cluster.fault(`${metric} has no samples from ${fromMs} to ${toMs}, and no warning`);
