@@ -6,6 +6,7 @@ import {
   deltaStartTime,
   Labels,
   placementShard,
+  senderLabel,
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../lib/model/index.ts';
@@ -32,6 +33,7 @@ class World {
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
   readonly peers = new TestInbox<PeerCall>('/peers');
   readonly shard = new TestInbox<ShardMessage>('/shard');
+  onRead: () => void = () => undefined;
   onHost: () => void = () => undefined;
   readonly router = new Router(
     this.view,
@@ -43,7 +45,12 @@ class World {
           actor: { ask: this.#ask },
           store: {
             shard,
-            bySeries: { newestMs: () => 0, headRef: () => -1, samples: async () => undefined },
+            bySeries: {
+              newestMs: () => 0,
+              headRef: () => -1,
+              lastDeletion: {},
+              samples: async () => this.onRead(),
+            },
           },
         };
       },
@@ -121,6 +128,19 @@ test("samples go to their shard's owner: local ones to its actor, others over th
   const outcome = await done;
   assert.equal(outcome.appended, instances.length);
   assert.equal(outcome.unavailable, 0);
+});
+
+test("a node that loses a shard while it reads a sender's earlier samples stores nothing", async () => {
+  const world = new World();
+  world.owners(() => 'a');
+  world.onRead = () => world.owners(() => 'b', 2);
+  const builder = new WriteBatchBuilder();
+  builder.add(Labels.fromRecord({ __name__: 'm', [senderLabel]: 'one' }), world.scheduler.clock.nowMs(), 1);
+  const done = world.router.ingest(builder.finish(), { hasSenders: true });
+  await world.scheduler.runFor(1_000);
+  assert.equal((await world.appends()).length, 0);
+  (await world.routes())[0]?.replyTo.ok(appended(1));
+  assert.equal((await done).appended, 1);
 });
 
 test('a write follows a shard that moves, as soon as the next table arrives', async () => {

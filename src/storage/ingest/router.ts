@@ -408,6 +408,8 @@ export class Router {
    * replicas are in sync both before and after, since a replica that timed out meanwhile lacks the samples.
    */
   async withReplicas<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
+    // A write may have waited for earlier samples. The new owner would never learn of what is stored here now.
+    if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
     if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
     const epoch = this.#view.table.shards[shard]?.epoch;
     const { splits } = this.#view;
