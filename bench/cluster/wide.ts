@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Figure } from '../figure.ts';
-import { send } from '../peers/measure.ts';
+import { send, sendInTurn } from '../peers/measure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 import { bodies } from '../peers/requests.ts';
 import { BenchCluster } from './support/bench_cluster.ts';
@@ -87,12 +87,7 @@ async function write(
     }
     outcome.slowestMs = Math.max(outcome.slowestMs, performance.now() - beganMs);
   };
-  const atOnce = senders(8);
-  const sending: Promise<void>[] = [];
-  for (const [at, body] of requests.entries()) {
-    await sending[at % atOnce];
-    sending[at % atOnce] = deliver(`${nodes[at % nodes.length]?.url}/api/v1/write`, body);
-  }
-  await Promise.all(sending);
+  const urls = nodes.map(({ url }) => `${url}/api/v1/write`);
+  await sendInTurn(urls, requests, senders(8), deliver);
   return outcome;
 }

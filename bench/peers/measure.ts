@@ -77,12 +77,22 @@ export function feed(peer: Peer, running: PeerProcess, load: Pick<Load, 'path'>)
  * Sends the requests in the file to these URLs in turn, so many at a time. A round of the data must have as many requests at
  * least: two of one series in flight could overtake each other.
  */
-export async function feedInTurn(urls: readonly string[], path: string, atOnce = 1): Promise<void> {
+export function feedInTurn(urls: readonly string[], path: string, atOnce = 1): Promise<void> {
+  return sendInTurn(urls, readRequests(path), atOnce, send);
+}
+
+/** No request overtakes the one `atOnce` before it. */
+export async function sendInTurn<Body>(
+  urls: readonly string[],
+  bodies: Iterable<Body> | AsyncIterable<Body>,
+  atOnce: number,
+  deliver: (url: string, body: Body) => Promise<void>,
+): Promise<void> {
   const sending: Promise<void>[] = [];
   let sent = 0;
-  for await (const body of readRequests(path)) {
+  for await (const body of bodies) {
     await sending[sent % atOnce];
-    sending[sent % atOnce] = send(urls[sent % urls.length] as string, body);
+    sending[sent % atOnce] = deliver(urls[sent % urls.length] as string, body);
     sent++;
   }
   await Promise.all(sending);

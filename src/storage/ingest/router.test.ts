@@ -84,9 +84,22 @@ class World {
     return this.peers.takeAll() as Route[];
   }
 
-  async appends(): Promise<Append[]> {
+  async rounds(): Promise<Append[]> {
     await this.scheduler.runFor(0);
     return this.shard.takeAll() as Append[];
+  }
+
+  /** For appends of one batch each. */
+  async appends() {
+    return (await this.rounds()).map(({ batches, replyTo, ...append }) => {
+      assert.equal(batches.length, 1);
+      const ok = (outcome: AppendOutcome) => replyTo.ok([outcome]);
+      return {
+        ...append,
+        batch: batches[0] as WriteBatch,
+        replyTo: { ok, fail: (error: Error) => replyTo.fail(error) },
+      };
+    });
   }
 }
 
@@ -234,6 +247,27 @@ test('an acknowledged write needs enough in-sync replicas before and after the a
   const [append] = await world.appends();
   append?.replyTo.ok(appended(1));
   assert.equal((await scraped).unavailable, 0);
+});
+
+test('concurrent writes share an append, and one that waits for others follows its shard', async () => {
+  const world = new World();
+  world.owners(() => 'a', 1, shards, ['b']);
+  const write = (...instances: string[]) =>
+    world.router.write(0, batchOf(...instances), { isPromised: true });
+  const both = Promise.all([write('i'), write('j', 'k')]);
+  const [round, ...others] = await world.rounds();
+  assert.deepEqual(others, []);
+  await world.scheduler.runFor(5);
+  round?.replyTo.ok(round.batches.map(({ refs }) => appended(refs.length)));
+  assert.deepEqual(await both, [appended(1), appended(2)]);
+
+  const waiting = write('i');
+  assert.deepEqual(await world.rounds(), []);
+  world.owners(() => 'b', 2);
+  await world.scheduler.runFor(200);
+  assert.deepEqual(await world.rounds(), []);
+  (await world.routes())[0]?.replyTo.ok(appended(1));
+  assert.deepEqual(await waiting, appended(1));
 });
 
 test('nothing is appended to a shard that moves away while it is being opened', async () => {

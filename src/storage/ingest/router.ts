@@ -35,6 +35,7 @@ import { RecentRefusals } from './refused_series.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
+import { WriteRounds } from './write_rounds.ts';
 
 /** How long a batch is retried while its shard has no reachable owner. Longer than a failover takes. */
 const routeDeadlineMs = 15_000;
@@ -92,6 +93,16 @@ export interface OwnAppend
   readonly isRepeated: boolean;
 }
 
+type HostedShard = Awaited<ReturnType<HostedShards['host']>>;
+
+/** A client's write that waits for its round. */
+interface GatheredWrite {
+  readonly hosted: HostedShard;
+  readonly own: OwnAppend;
+  readonly deadlineMs: number;
+  readonly splits: number;
+}
+
 export class Router {
   readonly senders: Senders;
   readonly refusals: RecentRefusals;
@@ -104,6 +115,7 @@ export class Router {
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
   readonly #owners: OwnerWatch;
+  readonly #rounds: WriteRounds<GatheredWrite, AppendOutcome>;
   readonly #stored: StoredSamples;
   readonly #totals: EarlierTotals;
   /** Caches the shard of each target's label set. */
@@ -147,6 +159,7 @@ export class Router {
     );
     this.refusals = new RecentRefusals(clock);
     this.#owners = new OwnerWatch(view);
+    this.#rounds = new WriteRounds(clock, (writes) => this.#appendGathered(writes));
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
@@ -348,43 +361,31 @@ export class Router {
   }
 
   appendOwn(
-    { actor, store }: Awaited<ReturnType<HostedShards['host']>>,
+    hosted: HostedShard,
     own: OwnAppend,
     deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
-    const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
+    const { store } = hosted;
     assert(this.#view.owns(store.shard), 'ingest invariant violated: only the owner appends to a shard');
-    // A sample that fills a gap of another sender is merged too.
-    const isLate = own.isLate === true || own.hasSenders === true;
-    const append = (
+    if (own.isPromised === true && own.hasSenders !== true && !hasDeltas(own.batch))
+      return this.#rounds.add(
+        store.shard,
+        { hosted, own, deadlineMs, splits: this.#view.splits },
+        own.batch.refs.length,
+      );
+    const append = async (
       batch: WriteBatch,
       bypassOutOfOrder: boolean,
       isRepeated: boolean,
-      { earlierTotals, precondition }: Pick<AppendOptions, 'earlierTotals' | 'precondition'> = {},
-    ): Promise<AppendOutcome> =>
-      this.withReplicas(store.shard, isPromised, () =>
-        actor.ask<AppendOutcome>(
-          (replyTo) => ({
-            type: 'append',
-            batch,
-            encoded: own.hasSenders === true ? undefined : own.encoded,
-            epoch,
-            bypassOutOfOrder,
-            isLate,
-            lastDeletion: own.bypassOutOfOrder && !isLate ? (own.lastDeletion ?? 0) : undefined,
-            mayWait,
-            // A client resends a request whose response it did not get.
-            isRepeated: isRepeated || isPromised,
-            isRuleResult,
-            earlierTotals,
-            precondition,
-            mayBeLiveElsewhere: (labels, timeMs) =>
-              this.#stored.mayBeLiveElsewhere(store.shard, labels, timeMs),
-            replyTo,
-          }),
-          deadlineMs,
-        ),
-      );
+      more: Pick<AppendOptions, 'earlierTotals' | 'precondition'> = {},
+    ): Promise<AppendOutcome> => {
+      const [outcome] = await this.#ask(hosted, [batch], own, deadlineMs, {
+        bypassOutOfOrder,
+        isRepeated,
+        ...more,
+      });
+      return outcome as AppendOutcome;
+    };
     if (hasDeltas(own.batch)) {
       assert(!own.bypassOutOfOrder, 'ingest invariant violated: a handoff carries totals, not deltas');
       return this.#totals.append(store, own.batch, (earlierTotals) =>
@@ -399,6 +400,57 @@ export class Router {
       (chosen, kind, precondition) =>
         append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated, { precondition }),
       own.isLate === true ? (own.lastDeletion ?? 0) : undefined,
+    );
+  }
+
+  /** The writes differ only in their batches. If the oldest one's view of the shard still holds, so do the others'. */
+  #appendGathered(writes: readonly GatheredWrite[]): Promise<AppendOutcome[]> {
+    const { hosted, own, splits } = writes[0] as GatheredWrite;
+    const { shard } = hosted.store;
+    if (!this.#view.isAt(splits)) throw splitError();
+    if (this.#view.sampleEpoch(shard) !== own.epoch) throw notOwnerError(shard, this.#view.self);
+    const deadlineMs = writes.reduce((longest, write) => Math.max(longest, write.deadlineMs), 0);
+    return this.#ask(
+      hosted,
+      writes.map((write) => write.own.batch),
+      own,
+      deadlineMs,
+    );
+  }
+
+  #ask(
+    { actor, store }: HostedShard,
+    batches: readonly WriteBatch[],
+    own: OwnAppend,
+    deadlineMs: number,
+    terms: Pick<OwnAppend, 'bypassOutOfOrder' | 'isRepeated'> &
+      Pick<AppendOptions, 'earlierTotals' | 'precondition'> = own,
+  ): Promise<AppendOutcome[]> {
+    const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
+    // A sample that fills a gap of another sender is merged too.
+    const isLate = own.isLate === true || own.hasSenders === true;
+    return this.withReplicas(store.shard, isPromised, () =>
+      actor.ask<AppendOutcome[]>(
+        (replyTo) => ({
+          type: 'append',
+          batches,
+          encoded: own.hasSenders === true || batches.length > 1 ? undefined : own.encoded,
+          epoch,
+          bypassOutOfOrder: terms.bypassOutOfOrder,
+          isLate,
+          lastDeletion: own.bypassOutOfOrder && !isLate ? (own.lastDeletion ?? 0) : undefined,
+          mayWait,
+          // A client resends a request whose response it did not get.
+          isRepeated: terms.isRepeated || isPromised,
+          isRuleResult,
+          earlierTotals: terms.earlierTotals,
+          precondition: terms.precondition,
+          mayBeLiveElsewhere: (labels, timeMs) =>
+            this.#stored.mayBeLiveElsewhere(store.shard, labels, timeMs),
+          replyTo,
+        }),
+        deadlineMs,
+      ),
     );
   }
 

@@ -28,9 +28,10 @@ class World {
     setReplicator: (replicate: Replicate | undefined) => {
       this.#replicate = replicate;
     },
-    append: async () => {
+    appendAll: async () => {
       if (this.appendError !== undefined) throw this.appendError;
       await this.#replicate?.(new Uint8Array(1), {});
+      return [];
     },
     metadata: () => new Map(),
     lastSequence: 1,

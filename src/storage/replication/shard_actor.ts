@@ -189,7 +189,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     if (operation.type !== 'append' || held.some(({ type }) => type !== 'awaitDeletions')) return false;
     const pending = this.#deps.view.deletions.after(this.#lastDeletion);
     const newestMs = pending.reduce((max, { toMs }) => Math.max(max, toMs), Number.NEGATIVE_INFINITY);
-    return operation.batch.timestamps.every((timeMs) => timeMs > newestMs);
+    return operation.batches.every(({ timestamps }) => timestamps.every((timeMs) => timeMs > newestMs));
   }
 
   #start(message: Operation): void {
@@ -212,11 +212,11 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     const nowMs = this.#context.clock.nowMs();
     switch (change.type) {
       case 'append': {
-        const { batch, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
+        const { batches, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
         const isRuleResult = change.isRuleResult === true;
         const [{ view }, { lastDeletion }] = [this.#deps, change];
         if ((lastDeletion ?? 0) > view.deletions.last) return Promise.reject(missedDeletionError(view.self));
-        return this.#store.append(batch, {
+        return this.#store.appendAll(batches, {
           missedDeletions: lastDeletion === undefined ? undefined : () => view.deletions.after(lastDeletion),
           epoch,
           bypassOutOfOrder,

@@ -27,10 +27,10 @@ export type ShardChange =
   | { readonly type: 'compact' | 'deleteAll' | 'barrier' };
 
 export type ShardMessage =
-  /** Answered when the in-sync replicas have the batch. See AppendOptions. */
+  /** Answered when the in-sync replicas have the batches. See ShardStore.appendAll. */
   | {
       readonly type: 'append';
-      readonly batch: WriteBatch;
+      readonly batches: readonly WriteBatch[];
       readonly epoch: number;
       readonly bypassOutOfOrder: boolean;
       readonly isLate?: boolean;
@@ -43,6 +43,6 @@ export type ShardMessage =
       readonly encoded?: AppendOptions['encoded'];
       readonly precondition?: AppendOptions['precondition'];
       readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
-      readonly replyTo: ReplyTo<AppendOutcome>;
+      readonly replyTo: ReplyTo<AppendOutcome[]>;
     }
   | (ShardChange & { readonly replyTo: ReplyTo<void> });

@@ -42,6 +42,27 @@ export class PackedHistograms {
     return packer.finish(column.length);
   }
 
+  /** The samples of all parts, one after another. A number stands for that many floats. Undefined if there are only numbers. */
+  static concat(parts: readonly (PackedHistograms | number)[]): PackedHistograms | undefined {
+    const first = parts.find((part) => typeof part !== 'number');
+    if (first === undefined || parts.length === 1) return first;
+    const out = new ByteWriter();
+    const places: number[] = [];
+    let count = 0;
+    for (const part of parts) {
+      if (typeof part === 'number') count += part;
+      else
+        for (let i = 0; i < part.length; i++, count++) {
+          if (!part.has(i)) continue;
+          const start = out.reserve(part.sampleBytes(i));
+          const layoutBytes = part.#place(i, Place.LayoutBytes);
+          part.writeSample(i, out.view, start, -1);
+          padded(places, count).push(start, layoutBytes, start + layoutBytes, part.#place(i, Place.RowBytes));
+        }
+    }
+    return new PackedHistograms(out.view, padded(places, count));
+  }
+
   /** Reads a copy of what `write` wrote for `count` samples. Throws ByteFormatError. */
   static read(source: ByteReader, count: number): PackedHistograms {
     const reader = new ByteReader(source.raw(source.u32()).slice());

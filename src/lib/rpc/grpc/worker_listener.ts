@@ -56,7 +56,8 @@ function dial(
   { clock, clusterId }: ListenerDeps,
 ): Promise<Pipe> {
   const address = formatHostPort(target);
-  const client = newClient(address, credentials.client, credentials.serverName);
+  // The library's retries would add a layer to every packet, and the caller dials again anyway.
+  const client = newClient(address, credentials.client, credentials.serverName, { 'grpc.enable_retries': 0 });
   const metadata = Metadata.fromHttp2Headers(identityHeaders(identity, clusterId()));
   const stream = openStream(client, metadata);
   return new Promise((resolve, reject) => {

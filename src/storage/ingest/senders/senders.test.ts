@@ -44,8 +44,8 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
   const state = { failures: 0, warnings: 0 };
   const ask = async (make: () => Extract<ShardMessage, { type: 'append' }>) => {
     if (state.failures-- > 0) throw new Error('the disk is full');
-    const { batch, epoch, bypassOutOfOrder, isRepeated = false } = make();
-    return store.append(batch, { epoch, bypassOutOfOrder, isRepeated, nowMs: clock.nowMs() });
+    const { batches, epoch, bypassOutOfOrder, isRepeated = false } = make();
+    return store.appendAll(batches, { epoch, bypassOutOfOrder, isRepeated, nowMs: clock.nowMs() });
   };
   const hosted = {
     isMine: () => true,

@@ -105,10 +105,11 @@ export class ReplicaNode {
     this.replication.reconcile();
   }
 
-  append(batch: WriteBatch, lastDeletion?: number, bypassOutOfOrder = false): Promise<AppendOutcome> {
-    return this.actor.ask(
-      (replyTo) => ({ type: 'append', batch, epoch: 1, bypassOutOfOrder, lastDeletion, replyTo }),
+  async append(batch: WriteBatch, lastDeletion?: number, bypassOutOfOrder = false): Promise<AppendOutcome> {
+    const [outcome] = await this.actor.ask<AppendOutcome[]>(
+      (replyTo) => ({ type: 'append', batches: [batch], epoch: 1, bypassOutOfOrder, lastDeletion, replyTo }),
       600_000,
     );
+    return outcome as AppendOutcome;
   }
 }

@@ -115,6 +115,7 @@ export interface ShardStats {
 export type ShardReader = Omit<
   ShardStore,
   | 'append'
+  | 'appendAll'
   | 'follow'
   | 'setReplicator'
   | 'barrier'
@@ -151,6 +152,11 @@ export interface ShardStore {
    * `store_failed`, `store_closed`.
    */
   append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome>;
+  /**
+   * Appends the batches in turn and logs one record for all. If it throws for one, none is taken. The options `encoded`,
+   * `origin`, `onAdmitted` and `earlierTotals` need a single batch.
+   */
+  appendAll(batches: readonly WriteBatch[], options: AppendOptions): Promise<AppendOutcome[]>;
   /**
    * Stores a plain record of the owner before it returns, and resolves when that is in the WAL. Throws StoreError. Undefined,
    * without any change, if the record has to go through `append`.

@@ -5,7 +5,7 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { delay, type Pace, pooledCopy } from '../../../lib/base/index.ts';
+import { assert, delay, type Pace, pooledCopy } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
 import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
@@ -14,9 +14,9 @@ import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
 import { StoreError, splitError, storeErrorCodes } from '../errors.ts';
-import { encodeSamples } from '../wal/record.ts';
+import { type EncodedColumns, encodeSamples, type SampleParts } from '../wal/record.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
-import type { ForeignOrigin } from '../wal/stamp_log.ts';
+import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';
 import { Changes } from './changes.ts';
 import {
   assertRoomForTombstones,
@@ -43,7 +43,8 @@ import type { ShardDeps } from './shard_deps.ts';
 import { ShardHead } from './shard_head.ts';
 import type { AppendOptions, BlockOptions, ExemplarSeries, ShardStats, ShardStore } from './shard_store.ts';
 import { ShardTime } from './shard_time.ts';
-import { type AdmitPlace, assertEpoch, oldestOf } from './write/admission.ts';
+import { type AdmitPlace, oldestOf } from './write/admission.ts';
+import { assertEpoch } from './write/batch_checks.ts';
 import { hasDeltas, withTotals } from './write/delta_totals.ts';
 import { acceptFlushedRetry } from './write/flushed_retries.ts';
 import { type ShardObserver, withNotes } from './write/observer.ts';
@@ -153,8 +154,13 @@ export class TsdbShard implements ShardStore {
     return { shard: this.shard, nextId: () => this.#deps.log.nextId(), metadata: this.#head.metadata };
   }
 
-  async append(whole: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
-    const { admission, commit, log } = this.#deps;
+  async append(batch: WriteBatch, options: AppendOptions): Promise<AppendOutcome> {
+    const [outcome] = await this.appendAll([batch], options);
+    return outcome as AppendOutcome;
+  }
+
+  async appendAll(given: readonly WriteBatch[], options: AppendOptions): Promise<AppendOutcome[]> {
+    const { admission, commit, head, log } = this.#deps;
     assertEpoch(options.epoch);
     commit.assertHasRoom();
     commit.assertReady();
@@ -168,56 +174,89 @@ export class TsdbShard implements ShardStore {
     }
     if (this.isRetired) throw splitError();
     options.precondition?.();
-    const sent = withoutRanges(whole, options.missedDeletions?.());
-    const isReplica = options.isReplica === true;
-    const batch = hasDeltas(sent) ? withTotals(sent, this.#deps.head, this.shard, options) : sent;
-    if (batch !== sent) this.#time.deltasAtMs = options.nowMs;
-    const admitRules = this.#time.admitRules(batch === sent ? options : { ...options, isRepeated: true });
+    const missed = options.missedDeletions?.();
+    let batches = missed === undefined ? given : given.map((batch) => withoutRanges(batch, missed));
+    const hasTotals = batches.some(hasDeltas);
+    if (hasTotals) {
+      assert(batches.length === 1, 'a batch of deltas is appended alone');
+      batches = batches.map((batch) => withTotals(batch, head, this.shard, options));
+      this.#time.deltasAtMs = options.nowMs;
+    }
+    const rules = this.#time.admitRules(hasTotals ? { ...options, isRepeated: true } : options);
     const place = this.#place;
-    const { outcome, parts: admitted, newestMs } = admission.admit(place, batch, admitRules);
+    const { outcomes, parts: admitted, newestMs } = admission.admit(place, batches, rules);
     const parts =
       this.observer === undefined
         ? admitted
-        : withNotes(this.observer, { ...place, head: this.#deps.head, batch, parts: admitted });
-    const mayBeFlushed = outcome.tooOld > 0 && admitRules.isRepeated && batch === sent;
-    if (!mayBeFlushed) this.#counts.appended(outcome, batch);
-    this.#deps.snapshotter.note(outcome.appended);
-    if (outcome.appended > 0) this.#time.noteAppend(options.nowMs);
+        : withNotes(this.observer, { ...place, head, batches, parts: admitted });
+    const mayBeFlushed = ({ tooOld }: AppendOutcome): boolean => tooOld > 0 && rules.isRepeated && !hasTotals;
+    let appended = 0;
+    let oldestMs = Number.POSITIVE_INFINITY;
+    outcomes.forEach((outcome, at) => {
+      const batch = batches[at] as WriteBatch;
+      if (!mayBeFlushed(outcome)) this.#counts.appended(outcome, batch);
+      appended += outcome.appended;
+      oldestMs = Math.min(oldestMs, oldestOf(batch.timestamps));
+    });
     // A duplicate that raises a sample's epoch is logged too, and may now win over a block's value.
-    if (admitted !== undefined) this.#deps.pastChanges.note(oldestOf(batch.timestamps), options.nowMs);
+    if (admitted !== undefined) this.#noteAdmitted(appended, oldestMs, options.nowMs);
+    const first = outcomes[0] as AppendOutcome;
+    const logged = this.syncTarget.toLog(parts, options.origin, first);
+    options.onAdmitted?.(first);
+    const isAsGiven = batches[0] === given[0] && logged?.parts.count === given[0]?.refs.length;
+    const stored = logged && this.#log(logged, newestMs, options, isAsGiven ? options.encoded : undefined);
+    const throttled = logged && this.#maintainIfDue(options.nowMs);
     const isBulk = options.bypassOutOfOrder === true;
-    const logged = this.syncTarget.toLog(parts, options.origin, outcome);
-    options.onAdmitted?.(outcome);
-    if (logged !== undefined) {
-      const encoded =
-        batch === whole && logged.parts.count === whole.refs.length ? options.encoded : undefined;
-      const encode = (): void =>
-        encodeSamples(this.#deps.payload, logged.parts, this.#deps.blocks.format, encoded);
-      const mayWait = options.mayWait === true;
-      // While the followers store the record, it can share the commit of records from other owners.
-      const isDeferred = !mayWait && this.#writer.replicate !== undefined && !commit.syncsEveryWrite;
-      const written = this.#writer.write(options.epoch, newestMs, encode, {
-        mayWait: mayWait || isDeferred,
-        origin: logged.origin,
-      });
-      const stamp = log.stamps.lastOwn;
-      const replicated = this.#writer.replicate?.(pooledCopy(this.#deps.payload), {
-        mayWait,
-        isBulk,
-        isLogged: true,
-        stamp,
-      });
-      if (isDeferred) commit.hurryAfter(replicated);
-      const repeated = outcome.duplicates > 0 ? this.#writer.repeat(batch, outcome, isBulk) : undefined;
-      const throttled = this.#maintainIfDue(options.nowMs);
-      if (isDeferred && repeated === undefined) {
-        await written;
-        await replicated;
-      } else await (replicated === undefined ? written : Promise.all([written, replicated, repeated]));
-      if (throttled !== undefined) await throttled;
-    } else if (outcome.duplicates > 0 || isReplica)
-      await Promise.all([log.settled(), this.#writer.repeat(batch, outcome, isBulk)]);
-    if (!mayBeFlushed) return outcome;
+    const isEmptyReplica = logged === undefined && options.isReplica === true;
+    if (isEmptyReplica || outcomes.some(({ duplicates }) => duplicates > 0)) {
+      const repeated = outcomes.map((outcome, at) =>
+        isEmptyReplica || outcome.duplicates > 0
+          ? this.#writer.repeat(batches[at] as WriteBatch, outcome, isBulk)
+          : undefined,
+      );
+      await Promise.all([stored ?? log.settled(), ...repeated]);
+    } else await stored;
+    if (throttled !== undefined) await throttled;
+    if (!outcomes.some(mayBeFlushed)) return outcomes;
+    return Promise.all(
+      outcomes.map((outcome, at) =>
+        mayBeFlushed(outcome) ? this.#retryFlushed(batches[at] as WriteBatch, outcome, isBulk) : outcome,
+      ),
+    );
+  }
+
+  #noteAdmitted(appended: number, oldestMs: number, nowMs: number): void {
+    this.#deps.snapshotter.note(appended);
+    if (appended > 0) this.#time.noteAppend(nowMs);
+    this.#deps.pastChanges.note(oldestMs, nowMs);
+  }
+
+  /** Resolves when the record is in the WAL, and on the followers that writes wait for. */
+  #log(
+    { parts, origin }: { readonly parts: SampleParts; readonly origin: RecordOrigin },
+    newestMs: number,
+    { epoch, mayWait = false, bypassOutOfOrder = false }: AppendOptions,
+    encoded: EncodedColumns | undefined,
+  ): Promise<unknown> {
+    const { blocks, commit, log, payload } = this.#deps;
+    const { replicate } = this.#writer;
+    // While the followers store the record, it can share the commit of records from other owners.
+    const isDeferred = !mayWait && replicate !== undefined && !commit.syncsEveryWrite;
+    const encode = (): void => encodeSamples(payload, parts, blocks.format, encoded);
+    const written = this.#writer.write(epoch, newestMs, encode, { mayWait: mayWait || isDeferred, origin });
+    if (replicate === undefined) return written;
+    const stamp = log.stamps.lastOwn;
+    const replicated = replicate(pooledCopy(payload), {
+      mayWait,
+      isBulk: bypassOutOfOrder,
+      isLogged: true,
+      stamp,
+    });
+    if (isDeferred) commit.hurryAfter(replicated);
+    return Promise.all([written, replicated]);
+  }
+
+  async #retryFlushed(batch: WriteBatch, outcome: AppendOutcome, isBulk: boolean): Promise<AppendOutcome> {
     const retried = await acceptFlushedRetry(this.bySeries, batch, outcome);
     this.#counts.appended(retried, batch);
     if (retried !== outcome) await this.#writer.repeat(batch, retried, isBulk);
@@ -229,18 +268,19 @@ export class TsdbShard implements ShardStore {
     origin: ForeignOrigin,
     nowMs: number,
   ): Promise<unknown> | undefined {
-    const { admission, commit, payload, blocks } = this.#deps;
+    const { admission, commit } = this.#deps;
     const isOwner = this.#writer.replicate !== undefined || this.observer !== undefined;
     if (!isPlain || isOwner || this.#writer.isEraseDue || this.#time.isOverfull()) return undefined;
-    const rules = this.#time.admitRules({ epoch, nowMs, isReplica: true });
+    const options = { epoch, nowMs, isReplica: true };
+    const rules = this.#time.admitRules(options);
     const oldestMs = oldestOf(batch.timestamps);
     if (oldestMs < rules.floorMs) return undefined;
     commit.assertHasRoom();
     this.#writer.assertWritable();
     const count = admission.follow(this.shard, batch, epoch);
     if (count === 0) return undefined;
-    const rest = count < batch.refs.length ? admission.admit(this.#place, batch, rules, count) : undefined;
-    const outcome = rest?.outcome ?? Object.assign(emptyOutcome(), { appended: count });
+    const rest = count < batch.refs.length ? admission.admit(this.#place, [batch], rules, count) : undefined;
+    const outcome = rest?.outcomes[0] ?? Object.assign(emptyOutcome(), { appended: count });
     const parts = rest?.parts ?? {
       epoch,
       newSeries: [],
@@ -250,17 +290,10 @@ export class TsdbShard implements ShardStore {
       values: batch.values,
     };
     this.#counts.appended(outcome, batch);
-    this.#deps.snapshotter.note(outcome.appended);
-    this.#time.noteAppend(nowMs);
-    this.#deps.pastChanges.note(oldestMs, nowMs);
-    const encode = (): void =>
-      encodeSamples(payload, parts, blocks.format, rest === undefined ? encoded : undefined);
-    const written = this.#writer.write(
-      epoch,
-      newestMs,
-      encode,
-      this.syncTarget.toLog(parts, origin, outcome),
-    );
+    this.#noteAdmitted(outcome.appended, oldestMs, nowMs);
+    const logged = this.syncTarget.toLog(parts, origin, outcome);
+    assert(logged !== undefined, 'followed samples are logged');
+    const written = this.#log(logged, newestMs, options, rest === undefined ? encoded : undefined);
     const throttled = this.#maintainIfDue(nowMs);
     if (outcome.limited === 0) return throttled === undefined ? written : written.then(() => throttled);
     written.catch(() => undefined);

@@ -11,7 +11,7 @@ import {
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
 import { encodeSamples, type NewSeries } from '../../wal/record.ts';
-import { assertConsistent } from '../write/admission.ts';
+import { assertConsistent } from '../write/batch_checks.ts';
 
 /** The reference that number 0 would have; -1 stands for none. */
 const refOfNone = -1;

@@ -10,14 +10,15 @@ import {
   deltaStartTime,
   isStaleAt,
   type Labels,
+  PackedHistograms,
   type WriteBatch,
 } from '../../../../lib/model/index.ts';
 import { blockRangeMs } from '../../block/limits.ts';
-import { StoreError, storeErrorCodes } from '../../errors.ts';
 import { type ExemplarRing, ExemplarVerdict } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { Verdict } from '../../memory/verdict.ts';
-import type { NewSeries, SampleParts } from '../../wal/record.ts';
+import type { NewSeries, RecordExemplar, SampleParts } from '../../wal/record.ts';
+import { assertConsistent } from './batch_checks.ts';
 import { admitsMetadata } from './metadata_limit.ts';
 import { setMetadata } from './observer.ts';
 import type { Refusal } from './refusals.ts';
@@ -62,8 +63,9 @@ export interface AdmitPlace {
 }
 
 export interface Admitted {
-  readonly outcome: AppendOutcome;
-  /** The columns to write to the WAL, which the next batch overwrites; undefined if there are none. */
+  /** One for each batch. */
+  readonly outcomes: AppendOutcome[];
+  /** The columns to write to the WAL, which the next call overwrites; undefined if there are none. */
   readonly parts: SampleParts | undefined;
   /** Time of the newest sample in `parts`. */
   readonly newestMs: number;
@@ -114,6 +116,8 @@ export class Admission {
   /** The positions of the accepted samples in a batch with histograms. */
   #picks: number[] = [];
   #newSeries: NewSeries[] = [];
+  #takenExemplars: RecordExemplar[] = [];
+  #takenMetadata: BatchMetadata[] = [];
   #count = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
   /** The batch at hand. */
@@ -127,14 +131,39 @@ export class Admission {
     this.#exemplars = exemplars;
   }
 
-  /** Validates and applies the whole batch. Throws StoreError (`bad_batch`) before applying anything. The first `followed` samples are already in the head. */
-  admit(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules, followed = 0): Admitted {
-    assertConsistent(batch);
-    this.#begin(batch);
-    const refs = this.#seriesRefs(batch);
-    const outcome = emptyOutcome();
+  /**
+   * Validates and applies the batches in turn, for one WAL record. Throws StoreError (`bad_batch`) before applying anything.
+   * The first `followed` samples of a single batch are already in the head.
+   */
+  admit(place: AdmitPlace, batches: readonly WriteBatch[], rules: AdmitRules, followed = 0): Admitted {
+    let count = 0;
+    for (const batch of batches) {
+      assertConsistent(batch);
+      count += batch.refs.length;
+    }
+    this.#beginRecord(count);
+    const hasStartTimes = batches.some((batch) => batch.startTimes !== undefined);
+    if (hasStartTimes) this.#startTimes.fill(0, 0, count);
     if (rules.isReplica || !rules.merge) this.#reserve?.setOwned(place.shard, !rules.isReplica);
     this.#head.setEpoch(rules.epoch);
+    const outcomes: AppendOutcome[] = [];
+    const histograms: (PackedHistograms | number)[] = [];
+    for (const batch of batches) {
+      const before = this.#count;
+      outcomes.push(this.#admitBatch(place, batch, rules, followed));
+      const kept = this.#count - before;
+      histograms.push(
+        (kept === batch.refs.length ? batch.histograms : batch.histograms?.pick(this.#picks)) ?? kept,
+      );
+    }
+    const parts = this.#parts(rules.epoch, PackedHistograms.concat(histograms), hasStartTimes);
+    return { outcomes, parts, newestMs: this.#newestMs };
+  }
+
+  #admitBatch(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules, followed: number): AppendOutcome {
+    this.#beginBatch(batch);
+    const refs = this.#seriesRefs(batch);
+    const outcome = emptyOutcome();
     const bounds = this.#boundsOf(place.shard, batch, rules);
     const count = batch.refs.length;
     const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
@@ -168,9 +197,10 @@ export class Admission {
     this.#head.endAppends();
     if (verdicts !== undefined) outcome.verdicts = verdicts;
     if (this.#refusal !== undefined) outcome.firstError = this.#refusal();
-    const exemplars = this.#takeExemplars(place, batch, refs, rules, outcome);
-    const parts = this.#parts(place, batch, exemplars, rules.epoch);
-    return { outcome, parts, newestMs: this.#newestMs };
+    if (batch.exemplars !== undefined) this.#takeExemplars(place, batch, refs, rules, outcome);
+    if (batch.metadata !== undefined)
+      this.#takenMetadata = this.#takenMetadata.concat(takeMetadata(place, batch, this.#quotas));
+    return outcome;
   }
 
   /**
@@ -198,14 +228,18 @@ export class Admission {
     return this.#ids;
   }
 
-  #begin(batch: WriteBatch): void {
-    const { values } = batch;
-    if (batch.refs.length > this.#ids.length) this.#grow(batch.refs.length);
+  #beginRecord(count: number): void {
+    if (count > this.#ids.length) this.#grow(count);
     this.#count = 0;
-    this.#refusal = undefined;
-    this.#overLimit = undefined;
     this.#newestMs = Number.NEGATIVE_INFINITY;
     this.#newSeries = [];
+    this.#takenExemplars = [];
+    this.#takenMetadata = [];
+  }
+
+  #beginBatch({ values }: WriteBatch): void {
+    this.#refusal = undefined;
+    this.#overLimit = undefined;
     this.#picks = [];
     this.#batchWords = new Uint32Array(values.buffer as ArrayBuffer, values.byteOffset, values.length * 2);
   }
@@ -409,17 +443,15 @@ export class Admission {
   }
 
   #parts(
-    place: AdmitPlace,
-    batch: WriteBatch,
-    exemplars: NonNullable<SampleParts['exemplars']>,
     epoch: number,
+    histograms: PackedHistograms | undefined,
+    hasStartTimes: boolean,
   ): SampleParts | undefined {
-    const metadata = takeMetadata(place, batch, this.#quotas);
+    const exemplars = this.#takenExemplars;
+    const metadata = this.#takenMetadata;
     const isNothing = this.#count === 0 && exemplars.length === 0 && metadata.length === 0;
     // A refused exemplar may have brought a new series, whose number later records use.
     if (isNothing && this.#newSeries.length === 0) return undefined;
-    const histograms =
-      this.#count === batch.refs.length ? batch.histograms : batch.histograms?.pick(this.#picks);
     return {
       epoch,
       newSeries: this.#newSeries,
@@ -428,7 +460,7 @@ export class Admission {
       times: this.#times,
       values: this.#values,
       ...(histograms === undefined ? {} : { histograms }),
-      ...(batch.startTimes === undefined ? {} : { startTimes: this.#startTimes }),
+      ...(hasStartTimes ? { startTimes: this.#startTimes } : {}),
       ...(exemplars.length === 0 ? {} : { exemplars }),
       ...(metadata.length === 0 ? {} : { metadata }),
     };
@@ -444,8 +476,7 @@ export class Admission {
     refs: Int32Array,
     { merge, checksNewSeries }: AdmitRules,
     outcome: AppendOutcome,
-  ): NonNullable<SampleParts['exemplars']>[number][] {
-    const taken: NonNullable<SampleParts['exemplars']>[number][] = [];
+  ): void {
     for (const exemplar of batch.exemplars ?? []) {
       if (!checksNewSeries) this.#resolve(place.shard, batch, refs, exemplar.ref);
       const ref = refs[exemplar.ref] as number;
@@ -458,13 +489,12 @@ export class Admission {
       const { labels, value, timestampMs } = exemplar satisfies BatchExemplar;
       const series = batch.series.at(exemplar.ref) as Labels;
       const verdict = this.#exemplars.add(place.shard, series, { labels, value, timestampMs });
-      if (verdict === ExemplarVerdict.ok) taken.push({ id, labels, value, timestampMs });
+      if (verdict === ExemplarVerdict.ok) this.#takenExemplars.push({ id, labels, value, timestampMs });
       else if (verdict === ExemplarVerdict.outOfOrder || verdict === ExemplarVerdict.tooLong) {
         outcome.exemplarsRefused++;
         if (verdict === ExemplarVerdict.outOfOrder) outcome.exemplarsOutOfOrder++;
       }
     }
-    return taken;
   }
 
   #grow(count: number): void {
@@ -518,46 +548,6 @@ function reasonOf(verdict: SampleVerdict, rules: AdmitRules): string {
     default:
       return 'out of bounds';
   }
-}
-
-/** A batch comes from other threads and nodes: refuses one whose columns contradict each other. */
-export function assertConsistent(batch: WriteBatch): void {
-  const fault = columnFault(batch) ?? sampleFault(batch);
-  if (fault !== undefined)
-    throw new StoreError(storeErrorCodes.badBatch, `the write batch is inconsistent: ${fault}`);
-}
-
-function columnFault(batch: WriteBatch): string | undefined {
-  const { refs, series } = batch;
-  const count = refs.length;
-  const { timestamps, values, histograms, startTimes } = batch;
-  if (timestamps.length !== count) return `${timestamps.length} timestamps for ${count} samples`;
-  if (values.length !== count) return `${values.length} values for ${count} samples`;
-  if ((histograms?.length ?? count) !== count) return `${histograms?.length} histograms for ${count} samples`;
-  if ((startTimes?.length ?? count) !== count) return `${startTimes?.length} startTimes for ${count} samples`;
-  const { storeRefs } = batch;
-  if (storeRefs !== undefined && storeRefs.length < series.length)
-    return `${storeRefs.length} store references for ${series.length} series`;
-  for (const { ref, timestampMs } of batch.exemplars ?? []) {
-    if (!(ref < series.length)) return `an exemplar names series ${ref} of ${series.length}`;
-    if (!Number.isSafeInteger(timestampMs)) return `an exemplar has time ${timestampMs}`;
-  }
-  return undefined;
-}
-
-function sampleFault({ refs, timestamps, series }: WriteBatch): string | undefined {
-  for (let i = 0; i < refs.length; i++) {
-    if ((refs[i] as number) >= series.length)
-      return `sample ${i} names series ${refs[i]} of ${series.length}`;
-    if (!Number.isSafeInteger(timestamps[i])) return `sample ${i} has time ${timestamps[i]}`;
-  }
-  return undefined;
-}
-
-/** Throws StoreError unless the epoch fits its stored width. */
-export function assertEpoch(epoch: number): void {
-  if (Number.isInteger(epoch) && epoch >= 0 && epoch <= 0xffff_ffff) return;
-  throw new StoreError(storeErrorCodes.badBatch, `epoch ${epoch} is not an unsigned 32-bit number`);
 }
 
 export function oldestOf(timestamps: ArrayLike<number>): number {

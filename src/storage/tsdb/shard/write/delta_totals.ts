@@ -15,7 +15,7 @@ import {
 import type { HeadSample, HeadStore } from '../../memory/head_store.ts';
 import { headRefIn } from '../read/series_reads.ts';
 import type { AppendOptions } from '../shard_store.ts';
-import { assertConsistent } from './admission.ts';
+import { assertConsistent } from './batch_checks.ts';
 
 /** A total continues after this long without a delta, wherever it is stored. In the head it may last longer. */
 export const totalIdleMsMax = 3_600_000;

@@ -26,20 +26,22 @@ interface ObservedAppend {
   readonly shard: number;
   readonly head: HeadStore;
   readonly metadata: Map<string, BatchMetadata>;
-  readonly batch: WriteBatch;
+  readonly batches: readonly WriteBatch[];
   readonly parts: SampleParts | undefined;
 }
 
 /** Returns what is to be logged: the accepted parts with the observer's notes. */
 export function withNotes(observer: ShardObserver, append: ObservedAppend): SampleParts | undefined {
   const parts = append.parts ?? noSamples;
-  const notes = observer.accepted(parts, () => seriesOf(append));
+  const notes = observer.accepted(parts, function* () {
+    for (const batch of append.batches) yield* seriesOf(batch, append);
+  });
   if (notes.length === 0) return append.parts;
   for (const note of notes) append.metadata.set(note.metric, note);
   return { ...parts, metadata: [...(parts.metadata ?? []), ...notes] };
 }
 
-function* seriesOf({ shard, head, batch }: ObservedAppend): Generator<NewSeries> {
+function* seriesOf(batch: WriteBatch, { shard, head }: ObservedAppend): Generator<NewSeries> {
   const places = new Set(batch.refs);
   for (const { ref } of batch.exemplars ?? []) places.add(ref);
   for (const place of places) {
