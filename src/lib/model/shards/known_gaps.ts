@@ -37,6 +37,8 @@ export interface KnownGap {
 
 /** Beyond these limits, gaps are widened, so that the list stays small and still covers all missing data. */
 export const gapsMax = 64;
+/** The list shares 1 MiB in Raft with other entries, and with the gaps that other nodes add at the same time. */
+const listBytesMax = 384_000;
 const seriesBytesMax = 32_000;
 const shardsMax = 512;
 /** Reports whose ends are further apart are about different events. */
@@ -101,7 +103,7 @@ export function withGap(gaps: readonly KnownGap[], added: KnownGap): readonly Kn
   if (gaps.some((one) => covers(one, gap))) return gaps;
   const others = gaps.filter((one) => !covers(gap, one));
   const same = isLoss(gap) ? undefined : others.find((one) => isSameEvent(one, gap));
-  if (same !== undefined) return [...others.filter((one) => one !== same), joined(same, gap)];
+  if (same !== undefined) return withinLimit([...others.filter((one) => one !== same), joined(same, gap)]);
   return withinLimit([...others, gap]);
 }
 
@@ -174,13 +176,25 @@ function isSameEvent(a: KnownGap, b: KnownGap): boolean {
 
 const distanceMs = (a: KnownGap, b: KnownGap): number => Math.max(a.fromMs - b.toMs, b.fromMs - a.toMs);
 
+const sizes = new WeakMap<KnownGap, number>();
+
+function bytesOf(gap: KnownGap): number {
+  const bytes = sizes.get(gap) ?? Buffer.byteLength(JSON.stringify(gap));
+  sizes.set(gap, bytes);
+  return bytes;
+}
+
 /** Joins the two gaps of one cause that are closest in time, until the list fits. */
 function withinLimit(gaps: readonly KnownGap[]): readonly KnownGap[] {
-  if (gaps.length <= gapsMax) return gaps;
+  const isTooLarge = gaps.reduce((sum, gap) => sum + bytesOf(gap), 0) > listBytesMax;
+  if (gaps.length <= gapsMax && !isTooLarge) return gaps;
   const pairs = gaps.flatMap((a, i) =>
     gaps.slice(i + 1).flatMap((b) => (a.cause === b.cause ? { a, b } : [])),
   );
-  const { a, b } = pairs.reduce((best, one) =>
+  if (pairs.length === 0) return gaps;
+  // Joining small gaps would free little space.
+  const large = pairs.filter(({ a, b }) => Math.min(bytesOf(a), bytesOf(b)) > listBytesMax / gapsMax);
+  const { a, b } = (isTooLarge && large.length > 0 ? large : pairs).reduce((best, one) =>
     distanceMs(one.a, one.b) < distanceMs(best.a, best.b) ? one : best,
   );
   return withinLimit([...gaps.filter((gap) => gap !== a && gap !== b), joined(a, b)]);
