@@ -81,3 +81,22 @@ test('anti-entropy finds, counts and repairs missing samples that the stamps do 
     );
     assert.ok(counts.some((count) => count > 0));
   }));
+
+test('without replication, a power failure is a gap even if other nodes have taken over the shards', () => {
+  const cluster = new VirtualCluster({ seed: 1, nodes: 3, copies: 1, shards: 8 });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    const node = cluster.node('node-2');
+    const owned = cluster.table.shards.flatMap(({ owner }, shard) => (owner === node.id ? [shard] : []));
+    await node.ingest(ledgerBatch(instances, cluster.world.clock.nowMs()));
+    node.cutPower();
+    await cluster.pause(30_000);
+    await node.start();
+    await cluster.whole();
+    assert.deepEqual(
+      node.services?.gaps.list.map(({ cause, shards }) => [cause, shards?.numbers]),
+      [['power_lost', owned]],
+    );
+  };
+  return cluster.world.runUntil(run());
+});
