@@ -5,7 +5,7 @@
 import type { Clock, Logger } from '../lib/base/index.ts';
 import type { Split } from '../lib/model/index.ts';
 import type { Calls } from '../lib/rpc/index.ts';
-import type { EntrySpace } from './control/commands.ts';
+import { type EntrySpace, isDocumentSpace } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
 import { withRoom } from './disk_state.ts';
 import type { Member } from './gossip/types.ts';
@@ -16,9 +16,9 @@ import { doubled } from './ring/split.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /**
- * Without a quorum a node reads these from its own log, committed or not: after a restart it does not know what was
- * committed, and a leader acknowledges an entry before its followers learn of the commit. Other entries may delete data,
- * so they wait for their commit.
+ * Without a quorum a node reads these and the stored documents from its own log, committed or not: after a restart it does
+ * not know what was committed, and a leader acknowledges an entry before its followers learn of the commit. Other entries
+ * may delete data, so they wait for their commit.
  */
 const alertingSpaces: ReadonlySet<EntrySpace> = new Set([
   'silence',
@@ -26,7 +26,6 @@ const alertingSpaces: ReadonlySet<EntrySpace> = new Set([
   'alert',
   'rule',
   'history',
-  'alertmanagerConfig',
 ]);
 
 interface Deps {
@@ -85,7 +84,7 @@ export class ProvisionalMode {
   loggedState(space: EntrySpace): ControlState | undefined {
     // A restarted node has applied only its snapshot. The policy deletes nothing without a quorum.
     if (space === 'policy' && !this.#deps.isCurrent()) return this.#logged;
-    return alertingSpaces.has(space) ? this.#logged : undefined;
+    return alertingSpaces.has(space) || isDocumentSpace(space) ? this.#logged : undefined;
   }
 
   /** Whether another reachable node may own shards. */

@@ -70,14 +70,14 @@ export class RuleCatalog {
     this.#configured = configured;
     this.#revoked = new WeakMap();
     this.#inputs = [];
-    this.#publish();
+    this.publish();
   }
 
   /** Call when the stored groups or the policy may have changed. */
   refresh(): void {
     this.#timer ??= this.#deps.clock.after(collectMsMin + collectMsPerGroup * this.#groups.size, () => {
       this.#timer = undefined;
-      this.#publish();
+      this.publish();
     });
   }
 
@@ -170,7 +170,8 @@ export class RuleCatalog {
     return revoked;
   }
 
-  #publish(): void {
+  /** As `refresh`, without the delay. */
+  publish(): void {
     if (this.#configured === undefined) return;
     const { tenantLabel } = this.#deps.owners;
     const stored = this.#deps.store.all();

@@ -141,7 +141,8 @@ function wireCatalog(
     if (space === 'ruleGroup' || space === 'policy') ruleCatalog.refresh();
   };
   context.onStop(() => ruleCatalog.stop());
-  context.onStop(cluster.events.subscribe({ onEntries }));
+  // While a provisional table is in force, the groups are read from the Raft log.
+  context.onStop(cluster.events.subscribe({ onEntries, onTable: () => ruleCatalog.publish() }));
   // Only the owner of shard 0 reports these. The leader would not do, because it may be a witness without the
   // access file.
   cluster.problems.watch(() =>

@@ -151,3 +151,30 @@ test('a preview bounds the text of templates', () =>
     assert.match(rules[0]?.error ?? '', /labels .* exceed/);
     assert.match(rules[1]?.alerts[0]?.periods[0]?.annotations['c'] ?? '', /too large/);
   }));
+
+test('a stored group pages after a restart without a quorum', () =>
+  RulesScene.run({ nodes: 3 }, async (scene) => {
+    const { cluster, node } = scene;
+    await scene.save(group(always), { tenant: 'eu' });
+    for (const one of cluster.nodes) one.kill();
+    await node.start();
+    await cluster.pause(180_000);
+    assert.deepEqual(pages(scene), ['eu first notification']);
+  }));
+
+test('a stored group pages if the quorum is lost before a follower learns of its commit', () =>
+  RulesScene.run({ nodes: 3 }, async (scene) => {
+    const { cluster } = scene;
+    const leader = cluster.node(scene.node.cluster?.raft.leader() ?? '');
+    const [down, survivor] = cluster.nodes.filter((node) => node !== leader);
+    down?.kill();
+    await leader.use(({ ruleEditor }) =>
+      ruleEditor.save({ tenant: 'eu' }, 'rules', JSON.stringify(group(always))),
+    );
+    cluster.network.cut(leader.id);
+    leader.kill();
+    await cluster.pause(500);
+    assert.deepEqual([...(survivor?.cluster?.raft.keyed('ruleGroup').entries() ?? [])], []);
+    await cluster.pause(60_000);
+    assert.deepEqual(pages(scene), ['eu first notification']);
+  }));
