@@ -218,7 +218,8 @@ export class RuleSources {
 
   /** Rejects if samples could not be stored or hit a limit. Other rejections are the rule's fault, and only logged. */
   async #append(batch: WriteBatch, origin: { readonly isRuleResult: boolean }): Promise<void> {
-    const outcome = await this.#deps.router.ingest(batch, origin);
+    const { router, view } = this.#deps;
+    const outcome = await router.ingest(batch, { ...origin, knownDeletion: view.deletions.last });
     const { unavailable, limited, firstError } = outcome;
     if (firstError !== undefined && (limited === 0 || unavailable > 0))
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');

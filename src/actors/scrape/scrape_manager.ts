@@ -361,7 +361,7 @@ export class ScrapeManager {
       status,
       refusal,
       timestampToleranceMs: this.#timestampToleranceMs,
-      ingest: (batch) => this.#drain.track(storeScrape(batch, sink)),
+      ingest: (batch) => this.#drain.track(storeScrape(batch, sink, this.#view.deletions.last)),
       onStored: (timestampMs) => {
         watchGaps?.(timestampMs);
         return lease.wrote(timestampMs);

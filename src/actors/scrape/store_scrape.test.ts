@@ -18,7 +18,7 @@ test('samples that arrive after a later scrape are stored out of order, unless t
       return { outOfOrder: 1, tooOld: 0, unavailable: 0, verdicts } as IngestOutcome;
     };
     const sink = { router: { ingest }, clock: systemClock, intervalMs: 5_000, epoch: 1 };
-    await storeScrape(builder.finish(), { ...sink, hasMoved: () => true, isStopping: () => false });
+    await storeScrape(builder.finish(), { ...sink, hasMoved: () => true, isStopping: () => false }, 0);
     return writes;
   };
   assert.deepEqual([await writesWith(5_000), await writesWith(1_000)], [2, 1]);
@@ -36,7 +36,7 @@ test('a batch delayed past the next scrape is stored out of order, but not one t
     const monotonicMs = () => lateness.length * storingMs;
     const clock = { ...systemClock, nowMs: () => 60_000 + ageMs, monotonicMs };
     const sink = { router: { ingest }, clock, intervalMs: 5_000, epoch: 1 };
-    await storeScrape(builder.finish(), { ...sink, hasMoved: () => false, isStopping: () => false });
+    await storeScrape(builder.finish(), { ...sink, hasMoved: () => false, isStopping: () => false }, 0);
     return lateness;
   };
   assert.deepEqual([await writesAfter(5_500), await writesAfter(100)], [[false, true], [false]]);

@@ -25,11 +25,15 @@ export interface ScrapeSink {
 const movedRetryMs = 120_000;
 const retryPauseMs = 1_000;
 
-export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<IngestOutcome> {
+export async function storeScrape(
+  batch: WriteBatch,
+  sink: ScrapeSink,
+  knownDeletion: number,
+): Promise<IngestOutcome> {
   const { router, clock, intervalMs, epoch, hasMoved, isStopping } = sink;
   const startMs = clock.monotonicMs();
   const elapsedMs = (): number => clock.monotonicMs() - startMs;
-  let outcome = await router.ingest(batch, { mayWait: true });
+  let outcome = await router.ingest(batch, { mayWait: true, knownDeletion });
   let { isHeld } = outcome;
   // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
   const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - (batch.timestamps.at(-1) ?? 0));
@@ -39,7 +43,7 @@ export async function storeScrape(batch: WriteBatch, sink: ScrapeSink): Promise<
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
     if (outcome.unavailable > 0) await delay(clock, retryPauseMs);
-    outcome = await router.ingest(batch, { handOverEpoch: epoch, isLate: true });
+    outcome = await router.ingest(batch, { handOverEpoch: epoch, isLate: true, knownDeletion });
     isHeld ??= outcome.isHeld;
   }
   return isHeld === undefined ? outcome : { ...outcome, isHeld };

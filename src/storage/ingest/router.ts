@@ -70,6 +70,12 @@ export interface RouteOptions {
   readonly isLate?: boolean;
   /** With `handOverEpoch`, for stored samples: the last deletion that was applied to them. The owner applies later ones. */
   readonly lastDeletion?: number | undefined;
+  /**
+   * For scrapes and rule results: the last deletion that was known at their first attempt. That attempt may have been
+   * stored and then deleted, so later deletions apply to a resend. Not for clients, who may have seen a deletion
+   * complete that this node does not know yet.
+   */
+  readonly knownDeletion?: number;
   /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
   readonly isPromised?: boolean;
   /** No client waits for the result, so the write may be delayed to save work. */
@@ -351,7 +357,8 @@ export class Router {
     const isRepeated = attempts.mayBeStored;
     // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
     const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
-    const own = { ...options, batch, epoch, bypassOutOfOrder, isRepeated };
+    const lastDeletion = lastDeletionOf(options, isRepeated);
+    const own = { ...options, batch, epoch, bypassOutOfOrder, isRepeated, lastDeletion };
     try {
       return await this.#owners.whileOwner(shard, this.#view.self, this.appendOwn(hosted, own, deadlineMs));
     } catch (error) {
@@ -438,7 +445,7 @@ export class Router {
           epoch,
           bypassOutOfOrder: terms.bypassOutOfOrder,
           isLate,
-          lastDeletion: own.bypassOutOfOrder && !isLate ? (own.lastDeletion ?? 0) : undefined,
+          lastDeletion: this.#appliedDeletion(own),
           mayWait,
           // A client resends a request whose response it did not get.
           isRepeated: terms.isRepeated || isPromised,
@@ -452,6 +459,14 @@ export class Router {
         deadlineMs,
       ),
     );
+  }
+
+  /** The store drops the samples that the deletions after this one remove. Undefined if it drops none. */
+  #appliedDeletion({ hasSenders, bypassOutOfOrder, isLate, lastDeletion }: OwnAppend): number | undefined {
+    if (hasSenders === true) return undefined;
+    if (bypassOutOfOrder && isLate !== true) return lastDeletion ?? 0;
+    // A resent scrape does not wait until this node has learned of a deletion.
+    return lastDeletion === undefined ? undefined : Math.min(lastDeletion, this.#view.deletions.last);
   }
 
   /**
@@ -488,7 +503,7 @@ export class Router {
       epoch: handOverEpoch ?? 0,
       bypassOutOfOrder: handOverEpoch !== undefined,
       placedSince: this.#view.placedSince,
-      lastDeletion: options.lastDeletion,
+      lastDeletion: lastDeletionOf(options, mayBeStored),
       isPromised,
     };
     try {
@@ -499,6 +514,9 @@ export class Router {
     }
   }
 }
+
+const lastDeletionOf = (options: RouteOptions, mayBeStored: boolean): number | undefined =>
+  options.lastDeletion ?? (mayBeStored || options.isLate === true ? options.knownDeletion : undefined);
 
 const withoutStoreRefs = ({ storeRefs: _, ...batch }: WriteBatch): WriteBatch => batch;
 

@@ -34,7 +34,7 @@ export type ShardMessage =
       readonly epoch: number;
       readonly bypassOutOfOrder: boolean;
       readonly isLate?: boolean;
-      /** Set if the batch was read from another replica: the last deletion that was applied to it. */
+      /** Set if the batch was read from another replica, or is resent: the last deletion that was applied to it. */
       readonly lastDeletion?: number | undefined;
       readonly mayWait?: boolean;
       readonly isRepeated?: boolean;

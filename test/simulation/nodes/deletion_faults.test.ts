@@ -108,3 +108,44 @@ test('a block that the followers took and the owner did not store is handed off 
     assert.equal(length, seriesCount);
     await scene.assertSamples(30);
   }));
+
+for (const name of ['up', 'recorded'])
+  test(`a paused owner does not resend deleted samples of ${name}`, (context) => {
+    const rules = JSON.stringify({
+      groups: [{ name: 'g', interval: '5s', rules: [{ record: 'recorded', expr: 'vector(1)' }] }],
+    });
+    return DeletionScene.run({ shards: 1, targets: 1, rules }, async (scene) => {
+      const { cluster } = scene;
+      await cluster.pause(10_000);
+      const [owner, follower] = (cluster.table.shards[0]?.replicas ?? []).map((id) => cluster.node(id));
+      assert.ok(owner && follower);
+      const [stored, resumed] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+      const { appendAll } = TsdbShard.prototype;
+      const held = context.mock.method(
+        TsdbShard.prototype,
+        'appendAll',
+        async function (this: TsdbShard, ...args: Parameters<typeof appendAll>) {
+          const isHeld = args[0].some(({ refs, series }) =>
+            refs.some((ref) => series.at(ref)?.get('__name__') === name),
+          );
+          if (!isHeld) return appendAll.apply(this, args);
+          held.mock.restore();
+          const outcomes = await appendAll.apply(this, args);
+          stored.resolve();
+          await resumed.promise;
+          return outcomes;
+        },
+      );
+      await stored.promise;
+      const pausedMs = scene.nowMs;
+      owner.pause();
+      await cluster.pause(10_000);
+      await scene.delete(follower, name);
+      owner.resume();
+      await cluster.pause(3_000);
+      resumed.resolve();
+      await cluster.pause(20_000);
+      await cluster.whole();
+      assert.deepEqual(await follower.query(`${name}[1h]`, pausedMs), []);
+    });
+  });

@@ -64,12 +64,12 @@ export function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
   into.u8(
     (one.bypassOutOfOrder ? bypassFlag : 0) |
       (one.isPromised ? promiseFlag : 0) |
-      (one.lastDeletion ? deletionFlag : 0),
+      (one.lastDeletion === undefined ? 0 : deletionFlag),
   );
   into.varint(one.shard);
   into.varint(one.epoch);
   into.varint(one.placedSince);
-  if (one.lastDeletion) into.varint(one.lastDeletion);
+  if (one.lastDeletion !== undefined) into.varint(one.lastDeletion);
 }
 
 export function readShardBatch(reader: ByteReader, readBatch: () => Uint8Array): ShardBatch {

@@ -68,7 +68,7 @@ export interface AppendOptions {
   readonly encoded?: EncodedColumns | undefined;
   /** For a batch from the owner. Without it, this replica is the writer. */
   readonly origin?: ForeignOrigin | undefined;
-  /** For a batch from another replica: the deletions that it has missed, at the moment when it is stored. */
+  /** For a resent batch, or one from another replica: the deletions that it has missed, at the moment when it is stored. */
   readonly missedDeletions?: (() => readonly DeletedRange[]) | undefined;
   /** No client waits: the append may take up to 250 ms longer, so that the WAL is written less often. */
   readonly mayWait?: boolean;

@@ -22,6 +22,7 @@ import {
   assertRoomForTombstones,
   type DeletedRange,
   deleteRanges,
+  verdictsInBatch,
   withoutRanges,
 } from './maintenance/deletions.ts';
 import { ShardBucket } from './maintenance/shard_bucket.ts';
@@ -217,12 +218,18 @@ export class TsdbShard implements ShardStore {
       await Promise.all([stored ?? log.settled(), ...repeated]);
     } else await stored;
     if (throttled !== undefined) await throttled;
-    if (!outcomes.some(mayBeFlushed)) return outcomes;
-    return Promise.all(
-      outcomes.map((outcome, at) =>
-        mayBeFlushed(outcome) ? this.#retryFlushed(batches[at] as WriteBatch, outcome, isBulk) : outcome,
-      ),
-    );
+    const final = !outcomes.some(mayBeFlushed)
+      ? outcomes
+      : await Promise.all(
+          outcomes.map((outcome, at) =>
+            mayBeFlushed(outcome) ? this.#retryFlushed(batches[at] as WriteBatch, outcome, isBulk) : outcome,
+          ),
+        );
+    if (missed === undefined || missed.length === 0) return final;
+    for (const [at, outcome] of final.entries())
+      if (outcome.verdicts)
+        outcome.verdicts = verdictsInBatch(given[at] as WriteBatch, missed, outcome.verdicts);
+    return final;
   }
 
   #noteAdmitted(appended: number, oldestMs: number, nowMs: number): void {

@@ -86,9 +86,10 @@ export function assertRoomForTombstones(blocks: BlockSet): void {
   throw new BlockError(blockErrorCodes.tombstonesFull, `${tombstonesMax} deletions wait for compaction`);
 }
 
-export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[] | undefined): WriteBatch {
-  if (ranges === undefined || ranges.length === 0) return batch;
-  const { series, refs, timestamps, values, startTimes } = batch;
+function keptBy(
+  { series, refs, timestamps }: WriteBatch,
+  ranges: readonly DeletedRange[],
+): (_: unknown, i: number) => boolean {
   const byRef = new Map<number, readonly DeletedRange[]>();
   for (const ref of new Set(refs)) {
     const labels = series.at(ref) as Labels;
@@ -97,10 +98,27 @@ export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[]
       ranges.filter(({ matchers }) => matchesAll(matchers, labels)),
     );
   }
-  const isKept = (_: unknown, i: number): boolean => {
+  return (_: unknown, i: number): boolean => {
     const timeMs = timestamps[i] as number;
     return !byRef.get(refs[i] as number)?.some(({ fromMs, toMs }) => fromMs <= timeMs && timeMs <= toMs);
   };
+}
+
+/** Moves the verdicts on the samples that `withoutRanges` kept to their places in `batch`. The others get 0, which is `ok`. */
+export function verdictsInBatch(
+  batch: WriteBatch,
+  ranges: readonly DeletedRange[],
+  verdicts: Uint8Array,
+): Uint8Array {
+  const isKept = keptBy(batch, ranges);
+  let next = 0;
+  return Uint8Array.from(batch.refs, (ref, i) => (isKept(ref, i) ? (verdicts[next++] as number) : 0));
+}
+
+export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[] | undefined): WriteBatch {
+  if (ranges === undefined || ranges.length === 0) return batch;
+  const { refs, timestamps, values, startTimes } = batch;
+  const isKept = keptBy(batch, ranges);
   // Values move as integers, so that a stale marker keeps its bits.
   const bits = new BigUint64Array(values.buffer, values.byteOffset, refs.length);
   const { histograms: all, ...rest } = batch;

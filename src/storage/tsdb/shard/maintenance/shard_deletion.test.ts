@@ -9,6 +9,7 @@ import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { batchOf, printColumns, storeOptions } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { TroubledDisk } from '../../testing/troubled_engine.ts';
+import { SampleVerdict } from '../../index.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
 
@@ -182,3 +183,13 @@ for (const [name, prefix] of Object.entries({ 'WAL record': '4c', tombstone: '54
     assert.deepEqual([await read(again), again.lastDeletion], [[], 7]);
   });
 }
+
+test('verdicts keep their places in a batch that has missed a deletion', async () => {
+  const shard = await new Scene().open();
+  const other = { __name__: 'other' };
+  await shard.append(batchOf([other, nowMs, 1]), { epoch: 1, nowMs });
+  const missedDeletions = () => [{ matchers: all, fromMs: 0, toMs: nowMs }];
+  const batch = batchOf([up, nowMs, 1], [other, nowMs - 1, 1]);
+  const { verdicts } = await shard.append(batch, { epoch: 1, nowMs, missedDeletions });
+  assert.deepEqual(verdicts, Uint8Array.of(SampleVerdict.ok, SampleVerdict.outOfOrder));
+});
