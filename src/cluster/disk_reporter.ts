@@ -25,7 +25,12 @@ interface Deps {
 }
 
 /** In the order of reporting. */
-const allLosses = ['lostSoleVoter', 'freshDisk', 'lostPower'] as const satisfies readonly Note[];
+const allLosses = [
+  'lostSoleVoter',
+  'freshDisk',
+  'lostUnlisted',
+  'lostPower',
+] as const satisfies readonly Note[];
 type Loss = (typeof allLosses)[number];
 
 const wentBackShownMs = 60 * 60_000;
@@ -65,6 +70,7 @@ export class DiskReporter {
       );
       sinceMs = Math.min(sinceMs ?? lostPowerSinceMs, lostPowerSinceMs);
       await storage.setNote('lostPower', true, String(sinceMs));
+      if ((await storage.readNote('unlistedData')) !== undefined) await storage.setNote('lostUnlisted', true);
     }
     const losses = new Map<Loss, string>();
     for (const loss of allLosses) {
@@ -172,6 +178,10 @@ export class DiskReporter {
         // No effect if the table has changed meanwhile. Reported even if the table does not name this node, because
         // peers may remember one that did.
         await propose({ kind: 'diskLost', nodeId, version: table.version });
+      } else if (loss === 'lostUnlisted') {
+        // Without a quorum, this node may have been the only replica of any shard.
+        await this.#recordPowerGap(node, [...table.shards.keys()], table.shards.length);
+        this.#settle(loss);
       } else {
         if (this.#lostWithCopy !== undefined) await this.#recordGap(node, this.#lostWithCopy);
         await propose({ kind: 'powerLost', nodeId });
@@ -209,14 +219,17 @@ export class DiskReporter {
       );
   }
 
-  async #recordPowerLoss(node: GroupNode): Promise<void> {
+  #recordPowerLoss(node: GroupNode): Promise<void> {
     const current = node.state.table?.shards ?? [];
     // The report may have arrived here as part of a snapshot.
     const shards = node.tableAtPowerReport?.shards ?? current;
+    return this.#recordPowerGap(node, shardsLostWithPower(shards, current, this.#nodeId), shards.length);
+  }
+
+  async #recordPowerGap(node: GroupNode, numbers: readonly number[], of: number): Promise<void> {
     const [fromMs, toMs] = [this.#lostPowerSinceMs, this.#deps.clock.nowMs()];
-    const numbers = shardsLostWithPower(shards, current, this.#nodeId);
     if (fromMs === undefined || fromMs > toMs || numbers.length === 0) return;
-    const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of: shards.length } } as const;
+    const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of } } as const;
     await this.#changeGaps(node, (gaps) => withGap(gaps, gap));
   }
 

@@ -44,8 +44,16 @@ export interface SalvagedRaft {
  * for this node was on another disk. `lostPower`: the latest writes may be gone; its text is the time from which, if that is known. `unlistedData`: samples were stored
  * here without a quorum. `pendingGaps`: the gaps that were found here, as JSON. `probe` never holds: clearing it times the disk.
  * `lostSoleVoter`: the node that its text names lost its disk while it was the only voter.
+ * `lostUnlisted`: the power failed while `unlistedData` held.
  */
-export type Note = 'freshDisk' | 'lostPower' | 'lostSoleVoter' | 'unlistedData' | 'pendingGaps' | 'probe';
+export type Note =
+  | 'freshDisk'
+  | 'lostPower'
+  | 'lostSoleVoter'
+  | 'lostUnlisted'
+  | 'unlistedData'
+  | 'pendingGaps'
+  | 'probe';
 
 export interface ClusterStorage extends RaftStorage, BootstrapStorage {
   /** Where present, `persist` resolves even if the disk refuses, and nothing may be promised to a peer while `failure` is set. */

@@ -100,3 +100,18 @@ test('without replication, a power failure is a gap even if other nodes have tak
   };
   return cluster.world.runUntil(run());
 });
+
+test('a power failure of a node that stores samples without a quorum is a gap', () =>
+  survives(
+    async (cluster) => {
+      const node = cluster.node('node-2');
+      cluster.network.cut(node.id);
+      await cluster.pause(30_000);
+      const { appended } = await node.ingest(ledgerBatch(instances, cluster.world.clock.nowMs()));
+      assert.equal(appended, instances.length);
+      node.cutPower();
+      cluster.network.mend(node.id);
+      await node.start();
+    },
+    ['power_lost'],
+  ));

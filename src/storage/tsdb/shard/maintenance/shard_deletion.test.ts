@@ -6,10 +6,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { SampleVerdict } from '../../index.ts';
 import { batchOf, printColumns, storeOptions } from '../../testing/fixtures.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import { TroubledDisk } from '../../testing/troubled_engine.ts';
-import { SampleVerdict } from '../../index.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { openStoreDirectory, type StoreDirectory } from '../store/store_directory.ts';
 
