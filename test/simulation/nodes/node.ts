@@ -28,6 +28,7 @@ import {
   type KnownGap,
   type SeriesColumns,
   type SeriesScope,
+  StaleTableError,
   type WriteBatch,
 } from '../../../src/lib/model/index.ts';
 import { ChannelClient, type OpenPorts } from '../../../src/lib/rpc/index.ts';
@@ -444,12 +445,17 @@ export class VirtualNode {
       });
       const request = { kind: ExecuteKind.Select, shards: [shard], payload, splits, deadlineMs: askMs };
       const responses = await client.request(request).finally(() => client.retire());
-      const opened = responses.map((response) => openResponse(response));
-      if (
-        waitedMs > bucketWaitMs ||
-        !opened.some(({ unreadable }) => unreadable?.reason.startsWith(bucketReason))
-      )
-        return opened.flatMap((one) => decodeSeries(one.payload));
+      try {
+        const opened = responses.map((response) => openResponse(response));
+        if (
+          waitedMs > bucketWaitMs ||
+          !opened.some(({ unreadable }) => unreadable?.reason.startsWith(bucketReason))
+        )
+          return opened.flatMap((one) => decodeSeries(one.payload));
+      } catch (error) {
+        // The placement changed while the read waited for the bucket. A query would be retried too.
+        if (!(error instanceof StaleTableError) || waitedMs > bucketWaitMs) throw error;
+      }
       await delay(process, 1_000);
       return this.copyOf(shard, toMs, waitedMs + 1_000);
     });
