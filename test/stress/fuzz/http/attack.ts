@@ -162,7 +162,12 @@ export async function attack(
     targets.close();
     targets.closeAllConnections();
   });
-  const flags = ['--web.enable-admin-api', '--web.enable-otlp-receiver', '--query.timeout=5s'];
+  const flags = [
+    '--web.enable-admin-api',
+    '--web.enable-otlp-receiver',
+    '--alertmanager.teams.enable',
+    '--query.timeout=5s',
+  ];
   const features = '--enable-feature=native-histograms,exemplar-storage';
   const config = configOf((targets.address() as AddressInfo).port);
   const node = await startNode(context, [...flags, features], config);
