@@ -22,7 +22,7 @@ import {
   assertRoomForTombstones,
   type DeletedRange,
   deleteRanges,
-  verdictsInBatch,
+  verdictPlacer,
   withoutRanges,
 } from './maintenance/deletions.ts';
 import { ShardBucket } from './maintenance/shard_bucket.ts';
@@ -177,6 +177,7 @@ export class TsdbShard implements ShardStore {
     options.precondition?.();
     const missed = options.missedDeletions?.();
     let batches = missed === undefined ? given : given.map((batch) => withoutRanges(batch, missed));
+    const placers = missed?.length ? given.map((batch) => verdictPlacer(batch, missed)) : undefined;
     const hasTotals = batches.some(hasDeltas);
     if (hasTotals) {
       assert(batches.length === 1, 'a batch of deltas is appended alone');
@@ -225,10 +226,10 @@ export class TsdbShard implements ShardStore {
             mayBeFlushed(outcome) ? this.#retryFlushed(batches[at] as WriteBatch, outcome, isBulk) : outcome,
           ),
         );
-    if (missed === undefined || missed.length === 0) return final;
-    for (const [at, outcome] of final.entries())
-      if (outcome.verdicts)
-        outcome.verdicts = verdictsInBatch(given[at] as WriteBatch, missed, outcome.verdicts);
+    placers?.forEach((inPlaces, at) => {
+      const outcome = final[at] as AppendOutcome;
+      if (outcome.verdicts !== undefined) outcome.verdicts = inPlaces(outcome.verdicts);
+    });
     return final;
   }
 

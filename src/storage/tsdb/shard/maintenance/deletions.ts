@@ -104,15 +104,19 @@ function keptBy(
   };
 }
 
-/** Moves the verdicts on the samples that `withoutRanges` kept to their places in `batch`. The others get 0, which is `ok`. */
-export function verdictsInBatch(
+/**
+ * Returns a function that moves the verdicts on the samples that `withoutRanges` kept to their places in `batch`. The others
+ * get 0, which is `ok`. The function does not read the batch, whose columns may have been reused.
+ */
+export function verdictPlacer(
   batch: WriteBatch,
   ranges: readonly DeletedRange[],
-  verdicts: Uint8Array,
-): Uint8Array {
-  const isKept = keptBy(batch, ranges);
-  let next = 0;
-  return Uint8Array.from(batch.refs, (ref, i) => (isKept(ref, i) ? (verdicts[next++] as number) : 0));
+): (verdicts: Uint8Array) => Uint8Array {
+  const areKept = Array.from(batch.refs, keptBy(batch, ranges));
+  return (verdicts) => {
+    let next = 0;
+    return Uint8Array.from(areKept, (isKept) => (isKept ? (verdicts[next++] as number) : 0));
+  };
 }
 
 export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[] | undefined): WriteBatch {

@@ -190,6 +190,9 @@ test('verdicts keep their places in a batch that has missed a deletion', async (
   await shard.append(batchOf([other, nowMs, 1]), { epoch: 1, nowMs });
   const missedDeletions = () => [{ matchers: all, fromMs: 0, toMs: nowMs }];
   const batch = batchOf([up, nowMs, 1], [other, nowMs - 1, 1]);
-  const { verdicts } = await shard.append(batch, { epoch: 1, nowMs, missedDeletions });
+  const appended = shard.append(batch, { epoch: 1, nowMs, missedDeletions });
+  // A replica reuses a record's columns as soon as they are in the head.
+  batch.refs.fill(7);
+  const { verdicts } = await appended;
   assert.deepEqual(verdicts, Uint8Array.of(SampleVerdict.ok, SampleVerdict.outOfOrder));
 });
