@@ -201,7 +201,12 @@ export class SenderChoice {
     // The replicas may lack these samples, so a retry must reach the store.
     this.#runFromMs = Number.POSITIVE_INFINITY;
     const newest = stored.at(-1);
-    if (newest !== undefined && !this.#isFailure(newest)) this.#resumedMs = newest.timeMs;
+    if (newest !== undefined && !this.#isFailure(newest)) this.assumeLiveAt(newest.timeMs);
+  }
+
+  /** Another sender may have had a good sample at that time, so one sender's failure soon after it is held. */
+  assumeLiveAt(timeMs: number): void {
+    this.#resumedMs = Math.max(this.#resumedMs, timeMs);
   }
 
   /** Held samples were acknowledged before the deletion, and deleted samples cover nothing. */

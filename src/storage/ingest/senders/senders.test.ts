@@ -119,6 +119,21 @@ for (const [name, happen] of Object.entries(events))
     }
   });
 
+test("one sender's marker does not end a series whose earlier samples could not be read", async (context) => {
+  for (const [script, expected] of [
+    ['b5:stale a15', '15'],
+    ['b5:stale', '5:stale'],
+  ] as const) {
+    const { store, send, wait, stored } = await cluster(context);
+    context.mock.method(store.bySeries, 'samples', () => Promise.reject(new Error('timed out')), {
+      times: 1,
+    });
+    await send(script);
+    await wait(180);
+    assert.equal(await stored(), expected);
+  }
+});
+
 test('a held sample fills its gap if the new owner has stored later ones first', async (context) => {
   const { assign, send, wait, stored } = await cluster(context);
   await send('a0 a15 a30 b42');

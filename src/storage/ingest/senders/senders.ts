@@ -82,11 +82,13 @@ export class Senders {
   #newSenders(store: ShardReader): ShardSenders {
     // If the cluster-wide read fails, use the local samples. Some duplicates are then stored, which is better
     // than refusing the write.
-    const read = (range: SeriesRange) =>
-      this.#stored
-        .read(store, range)
-        .then(({ samples }) => samples)
-        .catch(() => store.bySeries.samples(range.labels, range.fromMs, range.toMs));
+    const read = async (range: SeriesRange, onIncomplete?: () => void) => {
+      const found = await this.#stored.read(store, range).catch(() => undefined);
+      if (found?.isIncomplete !== false) onIncomplete?.();
+      return found === undefined
+        ? store.bySeries.samples(range.labels, range.fromMs, range.toMs)
+        : found.samples;
+    };
     return new ShardSenders(
       {
         read,

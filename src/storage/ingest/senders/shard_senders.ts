@@ -67,7 +67,7 @@ interface Write {
 }
 
 interface Stored {
-  readonly read: (range: SeriesRange) => Promise<SeriesColumns | undefined>;
+  readonly read: (range: SeriesRange, onIncomplete?: () => void) => Promise<SeriesColumns | undefined>;
   readonly lastDeletion: () => DeletionCursor;
   readonly lastDeletionNumber: () => number;
   readonly deletions?: () => readonly DeletedRange[];
@@ -298,11 +298,8 @@ export class ShardSenders {
 
   async #resume(series: Series, labels: Labels, firstMs: number): Promise<void> {
     try {
-      const stored = await this.#stored.read({
-        labels,
-        fromMs: firstMs - resumeMs,
-        toMs: Number.MAX_SAFE_INTEGER,
-      });
+      const range = { labels, fromMs: firstMs - resumeMs, toMs: Number.MAX_SAFE_INTEGER };
+      const stored = await this.#stored.read(range, () => series.choice.assumeLiveAt(firstMs - 1));
       series.choice.resume(samplesOf(stored));
     } catch (error) {
       series.isForgotten = true;
