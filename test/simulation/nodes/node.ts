@@ -48,6 +48,7 @@ import type { RemoteBackend } from '../../../src/server/api/index.ts';
 import type { ResourceUse } from '../../../src/services/health/index.ts';
 import { ingestCall } from '../../../src/storage/ingest/index.ts';
 import type { IngestOutcome } from '../../../src/storage/ingest/ingest_outcome.ts';
+import { noTableError } from '../../../src/storage/shards/index.ts';
 import type { ApiResponse } from '../../compatibility/peers/compare.ts';
 import type { Series } from '../../stress/replication/client.ts';
 import type { VirtualBucket } from './bucket.ts';
@@ -453,8 +454,10 @@ export class VirtualNode {
         )
           return opened.flatMap((one) => decodeSeries(one.payload));
       } catch (error) {
-        // The placement changed while the read waited for the bucket. A query would be retried too.
-        if (!(error instanceof StaleTableError) || waitedMs > bucketWaitMs) throw error;
+        // A query would retry too: the placement changed during the read, or the first table is on its way to the worker.
+        const isPassing =
+          error instanceof StaleTableError || (error as Error).message === noTableError().message;
+        if (!isPassing || waitedMs > bucketWaitMs) throw error;
       }
       await delay(process, 1_000);
       return this.copyOf(shard, toMs, waitedMs + 1_000);
