@@ -65,18 +65,26 @@ for (const writer of writers) {
 }
 
 test('no staleness marker is written after a scrape that has been deleted', async () => {
-  const markersWith = async (times: number[]): Promise<number> => {
-    const report = { labels: Labels.fromSortedFlat(heartbeat), timestamps: Float64Array.from(times) };
+  /** A deletion between two reads leaves `later`. */
+  const markersWith = async (times: number[], later = times): Promise<number> => {
+    let reads = 0;
     const search: Search = {
       writer: writers[1] as Writer,
       nowMs: 60_000,
       lookbackMs: 300_000,
       clock: systemClock,
       signal: new AbortController().signal,
-      read: async () => [{ ...report, values: report.timestamps }, ...series.slice(1, 2)],
+      read: async () => {
+        const timestamps = Float64Array.from(reads++ === 0 ? times : later);
+        return [
+          { labels: Labels.fromSortedFlat(heartbeat), timestamps, values: timestamps },
+          ...series.slice(1, 2),
+        ];
+      },
       isRuleResult: () => false,
     };
     return (await replacedSeries(search, { completedMs: 20_000, firstMs: 20_000 }))?.refs.length ?? 0;
   };
   assert.deepEqual([await markersWith([10_000, 20_000]), await markersWith([10_000])], [1, 0]);
+  assert.equal(await markersWith([10_000, 20_000], [10_000]), 0);
 });
