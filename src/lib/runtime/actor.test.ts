@@ -155,7 +155,7 @@ test('shutdown ends within its deadline whatever the actors do', async () => {
   await scheduler.runUntilIdle();
   await scheduler.runUntilSettled(system.shutdown(1000));
   assert.equal(scheduler.clock.monotonicMs(), 1000);
-  assert.throws(() => system.spawn(recorder([]), 'b'), /shut down/);
+  assert.throws(() => system.spawn(recorder([]), 'b'), { code: 'actor_stopped', message: /shut down/ });
 });
 
 test('a stop is reported once, also to a listener that comes after it', async () => {

@@ -28,6 +28,11 @@ export function stoppedError(path: string): CodedError {
   return new CodedError(runtimeErrorCodes.stopped, `actor ${path} has stopped`);
 }
 
+/** No actor can start any more. */
+export function shutDownError(system: string): CodedError {
+  return new CodedError(runtimeErrorCodes.stopped, `actor system ${system} is shut down`);
+}
+
 /** The target's mailbox had no room. */
 export function fullError(path: string): CodedError {
   return new CodedError(runtimeErrorCodes.full, `mailbox of actor ${path} is full`);

@@ -8,7 +8,7 @@ import type { ActorProps } from './behavior.ts';
 import { Cell, type CellHost } from './cell.ts';
 import { DeadlineWheel } from './deadlines.ts';
 import { EventLoopScheduler, type Scheduler } from './dispatcher.ts';
-import { nameTakenError } from './errors.ts';
+import { nameTakenError, shutDownError } from './errors.ts';
 import { type KindStats, RuntimeStats, registerRuntimeMetrics } from './metrics.ts';
 import { VirtualActors, type VirtualOptions } from './virtual.ts';
 
@@ -55,7 +55,7 @@ export class ActorSystem implements CellHost {
 
   /** `spawn` for the runtime's own parts, which need the cell behind the ref. */
   spawnCell<M>(props: ActorProps<M>, name: string): Cell<M> {
-    if (this.#closed) throw new Error(`actor system ${this.name} is shut down`);
+    if (this.#closed) throw shutDownError(this.name);
     const path = `/${name}`;
     if (this.#cells.has(path)) throw nameTakenError(path);
     const cell = new Cell(this, undefined, props, path);
