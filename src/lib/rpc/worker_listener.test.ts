@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
-import { ChannelClient } from '../channel/client.ts';
-import { closedError } from '../channel/pipe.ts';
-import { ChannelServer } from '../channel/server.ts';
-import { TransportError } from '../errors.ts';
-import { openListener as listen } from '../open_listener.ts';
-import type { ClusterTlsFiles } from '../tls_files.ts';
+import { type Clock, silentLogger, systemClock } from '../base/index.ts';
+import { ChannelClient } from './channel/client.ts';
+import { closedError } from './channel/pipe.ts';
+import { ChannelServer } from './channel/server.ts';
+import { TransportError } from './errors.ts';
+import { openListener as listen } from './open_listener.ts';
+import type { ClusterTlsFiles } from './tls_files.ts';
 
-const certificates = join(import.meta.dirname, '../../../server/web/testing/tls');
+const certificates = join(import.meta.dirname, '../../server/web/testing/tls');
 const filesOf = (name: string): ClusterTlsFiles => ({
   caFile: join(certificates, 'ca.pem'),
   certFile: join(certificates, `${name}.pem`),
