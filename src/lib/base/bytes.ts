@@ -23,6 +23,14 @@ function asciiAt(bytes: Uint8Array, at: number, length: number): string | undefi
   return text;
 }
 
+/** Little-endian. Creating a DataView costs more than a few dozen of these. */
+export const u32At = (bytes: Uint8Array, at: number): number =>
+  ((bytes[at] as number) |
+    ((bytes[at + 1] as number) << 8) |
+    ((bytes[at + 2] as number) << 16) |
+    ((bytes[at + 3] as number) << 24)) >>>
+  0;
+
 /** The growable buffer that encoders append to. It lends its bytes out, so columns are written in place. */
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
@@ -103,8 +111,7 @@ export class ByteWriter {
     // Anything else would be read back as another number, and Infinity written for ever.
     if (!Number.isSafeInteger(value) || value < 0) throw new AssertionError(`${value} has no varint`);
     let rest = value;
-    // The remainder operator is slow on numbers beyond 32-bit integers.
-    for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) this.u8((rest % 0x80) | 0x80);
+    for (; rest > 0x7fff_ffff; rest = Math.floor(rest / 0x80)) this.u8((rest & 0x7f) | 0x80);
     for (rest |= 0; rest >= 0x80; rest >>>= 7) this.u8((rest & 0x7f) | 0x80);
     this.u8(rest);
   }
@@ -231,7 +238,7 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.view.getUint32(this.skip(4), true);
+    return u32At(this.#bytes, this.skip(4));
   }
 
   u64(): bigint {

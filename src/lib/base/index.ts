@@ -8,6 +8,7 @@ export {
   copyBytes,
   pooledCopy,
   sameBytes,
+  u32At,
 } from './bytes.ts';
 export { type Clock, delay, endOfTurn, pause, systemClock, type Timer } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';

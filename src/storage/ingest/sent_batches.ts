@@ -150,9 +150,9 @@ export class ReceivedBatches {
         encoded,
         release,
         isRepeated: (flags & repeatedFlag) !== 0,
-        ...((flags & sendersFlag) !== 0 && { hasSenders: true }),
-        ...((flags & ruleResultFlag) !== 0 && { isRuleResult: true }),
-        ...((flags & lateFlag) !== 0 && { isLate: true }),
+        hasSenders: (flags & sendersFlag) !== 0,
+        isRuleResult: (flags & ruleResultFlag) !== 0,
+        isLate: (flags & lateFlag) !== 0,
       };
     } catch (cause) {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;

@@ -43,14 +43,18 @@ export class AppendRequests {
 
   async #send(client: Client, request: OpenRequest): Promise<void> {
     if (this.#open.get(client) === request) this.#open.delete(client);
-    const { terms, batches, outcomes } = request;
+    const { batches, outcomes } = request;
+    const { deadlineMs, hasQuorum = false, isProvisional = false, splits = 0 } = request.terms;
     try {
       const responses = await client.request({
-        ...terms,
         kind: requestKinds.appends,
         shards: batches.shards,
         payload: batches.finish(),
+        deadlineMs,
         isUrgent: true,
+        hasQuorum,
+        isProvisional,
+        splits,
       });
       decodeAppendResults(responses, outcomes.length).forEach((result, part) => {
         if (result instanceof Error) outcomes[part]?.reject(result);

@@ -65,21 +65,35 @@ export class PeerChannel {
     nodeId: string,
     frames: readonly Frame[],
     encode: (frames: readonly Frame[]) => Uint8Array,
-    { isBulk = false, ...overrides }: ReplicateOptions = {},
+    {
+      isBulk = false,
+      kind = requestKinds.replicate,
+      splits = this.#view.splits,
+      deadlineMs = storeDeadlineMs,
+    }: ReplicateOptions = {},
   ): Promise<Responses> {
-    const byWorker = Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard));
-    const responses = Array.from(byWorker, ([client, group]) => {
-      const shards = [...new Set(group.map(({ shard }) => shard))];
-      return client.request({
-        ...this.#terms(),
-        kind: requestKinds.replicate,
-        shards,
-        payload: encode(group),
-        isUrgent: !isBulk,
-        ...overrides,
-      });
-    });
-    return (await Promise.all(responses)).flat();
+    const { hasQuorum, isProvisional } = this.#view;
+    const requests: Promise<Responses>[] = [];
+    for (const [client, group] of Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard))) {
+      const shards: number[] = [];
+      for (const { shard } of group) if (!shards.includes(shard)) shards.push(shard);
+      const payload = encode(group);
+      requests.push(
+        client.request({
+          kind,
+          shards,
+          payload,
+          deadlineMs,
+          isUrgent: !isBulk,
+          hasQuorum,
+          isProvisional,
+          splits,
+        }),
+      );
+    }
+    return requests.length === 1
+      ? await (requests[0] as Promise<Responses>)
+      : (await Promise.all(requests)).flat();
   }
 
   /**

@@ -56,7 +56,7 @@ export function becomeReplicating(state: ReplicaState, follower: Follower, seque
   const { stream } = progress;
   follower.progress = { name: 'replicating', stream, confirmedMs: undefined };
   const records = follower.queue.filter((record) => !record.isLogged || record.sequence > sequence);
-  state.effects.push({ type: 'send', ...sentNow(state, follower, stream), records, isFirst: true });
+  send(state, follower, stream, records, true);
   state.effects.push({ type: 'syncEnded', follower, isDone: true });
 }
 
@@ -71,12 +71,24 @@ export function becomeIdle(state: ReplicaState, follower: Follower, pauseMs: num
   else state.effects.push({ type: 'after', delayMs: pauseMs, event: { type: 'retry', follower } });
 }
 
-const sentNow = ({ now }: ReplicaState, follower: Follower, stream: number): Sent => ({
-  follower,
-  stream,
-  throughWrite: follower.lastWrite,
-  throughSequence: now.sequence,
-});
+function send(
+  { effects, now }: ReplicaState,
+  follower: Follower,
+  stream: number,
+  records: readonly QueuedRecord[],
+  isFirst: boolean,
+): void {
+  const throughWrite = follower.lastWrite;
+  effects.push({
+    type: 'send',
+    follower,
+    stream,
+    throughWrite,
+    throughSequence: now.sequence,
+    records,
+    isFirst,
+  });
+}
 
 export function addRecord(state: ReplicaState, follower: Follower, record: QueuedRecord, write: Write): void {
   follower.lastWrite = write.id;
@@ -89,13 +101,7 @@ export function addRecord(state: ReplicaState, follower: Follower, record: Queue
   follower.queuedBytes += record.bytes.length;
   const { progress } = follower;
   if (progress.name !== 'replicating') trim(state, follower);
-  else
-    state.effects.push({
-      type: 'send',
-      ...sentNow(state, follower, progress.stream),
-      records: [record],
-      isFirst: false,
-    });
+  else send(state, follower, progress.stream, [record], false);
 }
 
 /**

@@ -288,7 +288,8 @@ export class TsdbShard implements ShardStore {
     const count = admission.follow(this.shard, batch, epoch);
     if (count === 0) return undefined;
     const rest = count < batch.refs.length ? admission.admit(this.#place, [batch], rules, count) : undefined;
-    const outcome = rest?.outcomes[0] ?? Object.assign(emptyOutcome(), { appended: count });
+    const outcome = rest?.outcomes[0] ?? emptyOutcome();
+    if (rest === undefined) outcome.appended = count;
     const parts = rest?.parts ?? {
       epoch,
       newSeries: [],

@@ -217,7 +217,9 @@ export function readTimes(reader: ColumnReader, out: Float64Array, count: number
   } else if (kind === timesAsDeltas) {
     let time = 0;
     for (let i = 0; i < count; i++) {
-      time += reader.varsint();
+      // Adjacent samples often come from one scrape.
+      if (reader.bytes[reader.at] === 0) reader.at++;
+      else time += reader.varsint();
       out[i] = time;
     }
   } else if (kind === timesAsTheyAre) reader.floats(out, count);
@@ -229,7 +231,7 @@ function putVarint(bytes: Uint8Array, at: number, value: number): number {
   let place = at;
   let rest = value;
   while (rest >= 0x80) {
-    bytes[place++] = (rest % 0x80) | 0x80;
+    bytes[place++] = (rest & 0x7f) | 0x80;
     rest = Math.floor(rest / 0x80);
   }
   bytes[place++] = rest;

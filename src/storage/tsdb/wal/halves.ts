@@ -6,7 +6,7 @@
  * | which have a low half: a bit each | high halves: u32 each | the low halves that are there: u32 each |
  * ```
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
+import { type ByteWriter, u32At } from '../../../lib/base/index.ts';
 import type { ColumnReader } from './columns.ts';
 
 /** Fewer values are not worth it. */
@@ -50,21 +50,14 @@ export function writeHalves(into: ByteWriter, values: Float64Array, count: numbe
   return true;
 }
 
-/** Reads `count` values. Throws ByteFormatError when the bytes end before. */
-export function readHalves(reader: ColumnReader, out: Float64Array, count: number): void {
+/** Reads `count` values as pairs of words. Throws ByteFormatError when the bytes end before. */
+export function readHalves(reader: ColumnReader, words: Uint32Array, count: number): void {
   const bitsAt = reader.take((count + 7) >>> 3);
+  const highAt = reader.take(count * 4);
   const { bytes } = reader;
-  let low = 0;
-  for (let i = 0; i < count; i++) low += ((bytes[bitsAt + (i >>> 3)] as number) >>> (i & 7)) & 1;
-  const length = (count + low) * 4;
-  const at = reader.take(length);
-  const halves = workOf(count + low);
-  new Uint8Array(halves.buffer, 0, length).set(bytes.subarray(at, at + length));
-  const words = wordsOf(out, count);
-  let next = count;
   for (let i = 0; i < count; i++) {
     const hasLow = (((bytes[bitsAt + (i >>> 3)] as number) >>> (i & 7)) & 1) === 1;
-    words[i * 2] = hasLow ? (halves[next++] as number) : 0;
-    words[i * 2 + 1] = halves[i] as number;
+    words[i * 2] = hasLow ? u32At(bytes, reader.take(4)) : 0;
+    words[i * 2 + 1] = u32At(bytes, highAt + i * 4);
   }
 }

@@ -62,11 +62,11 @@ export interface SampleParts {
   readonly times: Float64Array;
   readonly values: Float64Array;
   /** Of exactly `count` samples. */
-  readonly histograms?: PackedHistograms;
+  readonly histograms?: PackedHistograms | undefined;
   /** 0 where unknown. */
-  readonly startTimes?: Float64Array;
-  readonly exemplars?: readonly RecordExemplar[];
-  readonly metadata?: readonly BatchMetadata[];
+  readonly startTimes?: Float64Array | undefined;
+  readonly exemplars?: readonly RecordExemplar[] | undefined;
+  readonly metadata?: readonly BatchMetadata[] | undefined;
 }
 
 /** The base for records without samples, such as those with only definitions or exemplars. */

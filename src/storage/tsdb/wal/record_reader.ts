@@ -37,6 +37,9 @@ export class RecordColumns implements ReplayColumns {
   ids: Uint32Array<ArrayBuffer> = new Uint32Array(256);
   times: Float64Array<ArrayBuffer> = new Float64Array(256);
   values: Float64Array<ArrayBuffer> = new Float64Array(256);
+  /** Views of `values`. */
+  valueWords: Uint32Array = new Uint32Array(this.values.buffer);
+  valueBytes: Uint8Array = new Uint8Array(this.values.buffer);
   histograms: PackedHistograms | undefined;
   startTimes: Float64Array<ArrayBuffer> | undefined;
   /** A view of the record. Undefined once samples have been removed. */
@@ -53,6 +56,8 @@ export class RecordColumns implements ReplayColumns {
     this.ids = new Uint32Array(size);
     this.times = new Float64Array(size);
     this.values = new Float64Array(size);
+    this.valueWords = new Uint32Array(this.values.buffer);
+    this.valueBytes = new Uint8Array(this.values.buffer);
   }
 
   /** Gives the samples start times, which the caller fills in. */
@@ -200,8 +205,8 @@ function readColumns(
   const highestId = readIds(column, columns.ids, columns.count);
   const from = column.at;
   readTimes(column, columns.times, columns.count);
-  if (hasHalves) readHalves(column, columns.values, columns.count);
-  else column.floats(columns.values, columns.count);
+  if (hasHalves) readHalves(column, columns.valueWords, columns.count);
+  else columns.valueBytes.set(payload.subarray(column.take(columns.count * 8), column.at));
   columns.encoded = { bytes: payload.subarray(from, column.at), hasHalves };
   reader.seek(column.at);
   return highestId;
@@ -222,8 +227,9 @@ function columnReader(reader: ByteReader, payload: Uint8Array): ColumnReader {
 
 function newestOf({ times, count }: RecordColumns): number {
   let newestMs = Number.NEGATIVE_INFINITY;
-  for (let i = 0; i < count; i++) {
-    const time = times[i] as number;
+  for (let i = 0, time = Number.NaN; i < count; i++) {
+    if (times[i] === time) continue;
+    time = times[i] as number;
     if (!Number.isSafeInteger(time)) throw new ByteFormatError(`time ${time} of a sample`);
     if (time > newestMs) newestMs = time;
   }

@@ -115,7 +115,8 @@ export class ReplicaBatches {
 
   #batch({ columns, exemplars, metadata }: SamplesRecord): WriteBatch {
     const { count, ids, times, values, histograms, startTimes } = columns;
-    for (let i = 0; i < count; i++) ids[i] = this.#placeOf(ids[i] as number);
+    const known = this.#places.translate(ids, count);
+    if (known < count) throw refusal(`series ${ids[known]} was not defined`);
     const batch: { -readonly [Field in keyof WriteBatch]: WriteBatch[Field] } = {
       series: this.#series,
       storeRefs: this.#storeRefs,

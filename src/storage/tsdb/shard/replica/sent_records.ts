@@ -49,7 +49,8 @@ export class SentRecords {
     };
     const count = refs.length;
     if (count > this.#ids.length) this.#ids = new Uint32Array(count * 2);
-    for (let i = 0; i < count; i++) this.#ids[i] = numberOf(refs[i] as number);
+    const known = isKept ? this.#putKnown(refs, storeRefs, stream) : 0;
+    for (let i = known; i < count; i++) this.#ids[i] = numberOf(refs[i] as number);
     const exemplars = batch.exemplars?.map(({ ref, labels, value, timestampMs }) => ({
       id: numberOf(ref),
       labels,
@@ -65,14 +66,27 @@ export class SentRecords {
         ids: this.#ids,
         times: timestamps,
         values,
-        ...(histograms === undefined ? {} : { histograms }),
-        ...(startTimes === undefined ? {} : { startTimes }),
-        ...(exemplars === undefined ? {} : { exemplars }),
-        ...(metadata === undefined ? {} : { metadata }),
+        histograms,
+        startTimes,
+        exemplars,
+        metadata,
       },
       format,
     );
     return newSeries.length;
+  }
+
+  /** Numbers the samples up to the first whose series the stream lacks, and returns its position. */
+  #putKnown(refs: Uint32Array, storeRefs: Int32Array, stream: number): number {
+    const ids = this.#ids;
+    const definedIn = this.#definedIn;
+    const forgotten = this.#forgotten;
+    for (let i = 0; i < refs.length; i++) {
+      const number = refOfNone - (storeRefs[refs[i] as number] as number);
+      if (number <= forgotten || definedIn[number - forgotten] !== stream) return i;
+      ids[i] = number;
+    }
+    return refs.length;
   }
 
   #keptNumber(
