@@ -102,7 +102,7 @@ export class PeerRequests {
   async #append({ payload }: ChannelRequest): Promise<Uint8Array> {
     const { hosted, received } = this.#parts;
     const appends = decodeShardBatches(payload).map((one) =>
-      hosted.isMine(one.shard) ? received.append(one) : undefined,
+      hosted.isMine(one.shard) ? received.append(one, payload) : undefined,
     );
     return encodeAppendResults(await Promise.allSettled(appends));
   }

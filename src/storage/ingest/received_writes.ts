@@ -27,7 +27,7 @@ export class ReceivedWrites {
   }
 
   /** To be called in the order in which they came. Rejects with CodedError. */
-  async append(one: ShardBatch): Promise<AppendOutcome> {
+  async append(one: ShardBatch, request: object = one): Promise<AppendOutcome> {
     const view = this.#view;
     const { shard, epoch, bypassOutOfOrder, placedSince } = one;
     if (shard >= view.table.shards.length) {
@@ -55,6 +55,7 @@ export class ReceivedWrites {
     const { isPromised, lastDeletion } = one;
     const { batch, isRepeated, hasSenders = false, isRuleResult = false, isLate = false } = received;
     const own = {
+      request,
       batch,
       encoded: received.encoded,
       isRepeated,

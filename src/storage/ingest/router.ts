@@ -92,6 +92,8 @@ export interface OwnAppend
     RouteOptions,
     'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate' | 'lastDeletion'
   > {
+  /** The same object for all parts of a request. */
+  readonly request: object;
   readonly batch: WriteBatch;
   readonly encoded?: AppendOptions['encoded'];
   readonly epoch: number;
@@ -104,6 +106,7 @@ type HostedShard = Awaited<ReturnType<HostedShards['host']>>;
 /** A client's write that waits for its round. */
 interface GatheredWrite {
   readonly hosted: HostedShard;
+  readonly request: object;
   readonly own: OwnAppend;
   readonly deadlineMs: number;
   readonly splits: number;
@@ -358,7 +361,7 @@ export class Router {
     // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
     const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
     const lastDeletion = lastDeletionOf(options, isRepeated);
-    const own = { ...options, batch, epoch, bypassOutOfOrder, isRepeated, lastDeletion };
+    const own = { ...options, request: options, batch, epoch, bypassOutOfOrder, isRepeated, lastDeletion };
     try {
       return await this.#owners.whileOwner(shard, this.#view.self, this.appendOwn(hosted, own, deadlineMs));
     } catch (error) {
@@ -377,7 +380,7 @@ export class Router {
     if (own.isPromised === true && own.hasSenders !== true && !hasDeltas(own.batch))
       return this.#rounds.add(
         store.shard,
-        { hosted, own, deadlineMs, splits: this.#view.splits },
+        { hosted, request: own.request, own, deadlineMs, splits: this.#view.splits },
         own.batch.refs.length,
       );
     const append = async (

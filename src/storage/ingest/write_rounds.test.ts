@@ -9,15 +9,23 @@ function world(storeMs: number) {
   const scheduler = new DeterministicScheduler(1);
   const { clock } = scheduler;
   const stored: string[] = [];
-  const rounds = new WriteRounds<string, string>(clock, async (writes) => {
+  const rounds = new WriteRounds<{ request: { name: string } }, string>(clock, async (parts) => {
+    const writes = parts.map(({ request }) => request.name);
     stored.push(`${clock.monotonicMs()}: ${writes.join(' ')}`);
     await delay(clock, storeMs);
     if (writes.includes('bad')) throw new Error('the disk is full');
     return writes;
   });
-  const send = async (name: string, { fromMs = 0, times = 1, shard = 0, samples = 1 } = {}) => {
+  const send = async (name: string, { fromMs = 0, times = 1, shards = [0], samples = 1 } = {}) => {
     if (fromMs > 0) await delay(clock, fromMs);
-    for (let i = 0; i < times; i++) assert.equal(await rounds.add(shard, name, samples), name);
+    for (let i = 0; i < times; i++) {
+      const part = { request: { name } };
+      const outcomes = await Promise.all(shards.map((shard) => rounds.add(shard, part, samples)));
+      assert.deepEqual(
+        outcomes,
+        shards.map(() => name),
+      );
+    }
   };
   const run = async (...senders: Promise<void>[]) => {
     await Promise.all([scheduler.runFor(10_000), ...senders]);
@@ -29,8 +37,13 @@ function world(storeMs: number) {
 
 test('a lone sender never waits, however many shards it writes to', async () => {
   const { send, run } = world(4);
-  const stored = await run(send('a', { times: 3 }), send('b', { times: 2, shard: 1 }));
-  assert.deepEqual(stored.sort(), ['0: a', '0: b', '4: a', '4: b', '8: a']);
+  assert.deepEqual(await run(send('a', { times: 2, shards: [0, 1] })), ['0: a', '0: a', '4: a', '4: a']);
+});
+
+test('requests for different shards share rounds too', async () => {
+  const { send, run } = world(4);
+  const stored = await run(send('a', { times: 4 }), send('b', { fromMs: 5, times: 2, shards: [1] }));
+  assert.deepEqual(stored, ['0: a', '4: a', '8: b', '8: a', '12: b', '12: a']);
 });
 
 test('senders that overlap come to share rounds, which begin when all are there', async () => {
@@ -58,12 +71,16 @@ test('a large write ends the wait', async () => {
   const stored = await run(
     send('a', { times: 2 }),
     send('b'),
-    send('c', { fromMs: 6, shard: 1, samples: 20_000 }),
+    send('c', { fromMs: 6, shards: [1], samples: 20_000 }),
   );
   assert.deepEqual(stored, ['0: a b', '6: a', '6: c']);
 });
 
 test("a failure reaches all writes of its shard's round, and no other shard", async () => {
   const { send, run } = world(4);
-  await run(assert.rejects(send('bad'), /full/), assert.rejects(send('a'), /full/), send('b', { shard: 1 }));
+  await run(
+    assert.rejects(send('bad'), /full/),
+    assert.rejects(send('a'), /full/),
+    send('b', { shards: [1] }),
+  );
 });

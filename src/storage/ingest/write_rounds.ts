@@ -2,7 +2,7 @@
  * Gathers the concurrent writes of a worker's shards into rounds. In a round a shard logs one record, and all shards share
  * the messages to their followers and the commits, which cost more than a few hundred samples do.
  *
- * A write waits only if others have lately been under way beside it, and only until a shard has that many again. So a lone
+ * A request waits only if others have lately been under way beside it, and only until that many are there again. So a lone
  * sender never waits, and rounds grow with the load.
  */
 import { type Clock, endOfTurn, type Timer } from '../../lib/base/index.ts';
@@ -19,15 +19,22 @@ interface Group<Write, Outcome> {
   readonly outcomes: PromiseWithResolvers<Outcome>[];
 }
 
-export class WriteRounds<Write, Outcome> {
+/** A request's part for one shard. */
+interface Part {
+  /** The same object for all parts of a request. */
+  readonly request: object;
+}
+
+export class WriteRounds<Write extends Part, Outcome> {
   readonly #clock: Clock;
   readonly #store: (writes: readonly Write[]) => Promise<readonly Outcome[]>;
   /** The next round, by shard. */
   #groups = new Map<number, Group<Write, Outcome>>();
   #samples = 0;
-  /** By shard: the writes that wait or are being stored. */
-  readonly #underWay = new Map<number, number>();
-  /** The most writes that a shard had under way while the next round was gathered, and the one before. */
+  readonly #requests = new Set<object>();
+  /** By request: the writes that wait or are being stored. */
+  readonly #underWay = new Map<object, number>();
+  /** The most requests that were under way while the next round was gathered, and the one before. */
   #depth = 0;
   #lastDepth = 0;
   #lastRoundMs = 0;
@@ -47,18 +54,20 @@ export class WriteRounds<Write, Outcome> {
     group.outcomes.push(outcome);
     this.#groups.set(shard, group);
     this.#samples += samples;
-    this.#depth = Math.max(this.#depth, this.#count(shard, 1));
+    this.#requests.add(write.request);
+    this.#count(write, 1);
+    this.#depth = Math.max(this.#depth, this.#underWay.size);
     const waitMs = Math.min(waitMaxMs, Math.floor(this.#lastRoundMs * waitRoundsMax));
     if (this.#samples >= samplesMax) this.#begin();
-    else if (waitMs === 0 || group.writes.length >= Math.max(this.#depth, this.#lastDepth)) this.#beginSoon();
+    else if (waitMs === 0 || this.#requests.size >= Math.max(this.#depth, this.#lastDepth)) this.#beginSoon();
     else this.#timer ??= this.#clock.after(waitMs, () => this.#beginSoon());
     return outcome.promise;
   }
 
-  #count(shard: number, added: number): number {
-    const count = (this.#underWay.get(shard) ?? 0) + added;
-    this.#underWay.set(shard, count);
-    return count;
+  #count({ request }: Part, added: number): void {
+    const count = (this.#underWay.get(request) ?? 0) + added;
+    if (count === 0) this.#underWay.delete(request);
+    else this.#underWay.set(request, count);
   }
 
   /** The other parts of a request, and requests that have already arrived, join the round. */
@@ -76,21 +85,22 @@ export class WriteRounds<Write, Outcome> {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#groups = new Map();
+    this.#requests.clear();
     this.#samples = 0;
     this.#lastDepth = this.#depth;
     this.#depth = 0;
     const beganMs = this.#clock.monotonicMs();
-    for (const [shard, group] of groups) void this.#run(shard, group, beganMs);
+    for (const group of groups.values()) void this.#run(group, beganMs);
   }
 
-  async #run(shard: number, { writes, outcomes }: Group<Write, Outcome>, beganMs: number): Promise<void> {
+  async #run({ writes, outcomes }: Group<Write, Outcome>, beganMs: number): Promise<void> {
     try {
       const stored = await this.#store(writes);
       for (const [at, outcome] of stored.entries()) outcomes[at]?.resolve(outcome);
     } catch (error) {
       for (const { reject } of outcomes) reject(error);
     }
-    this.#count(shard, -writes.length);
+    for (const write of writes) this.#count(write, -1);
     this.#lastRoundMs = this.#clock.monotonicMs() - beganMs;
   }
 }
