@@ -11,13 +11,13 @@ import { ReceivedBatches } from './sent_batches.ts';
 export class ReceivedWrites {
   readonly #view: ClusterView;
   readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
-  readonly #router: Pick<Router, 'appendOwn'>;
+  readonly #router: Pick<Router, 'own'>;
   readonly #received: ReceivedBatches;
 
   constructor(
     view: ClusterView,
     hosted: Pick<HostedShards, 'host' | 'isMine'>,
-    router: Pick<Router, 'appendOwn'>,
+    router: Pick<Router, 'own'>,
     clock: Clock,
   ) {
     this.#view = view;
@@ -67,7 +67,7 @@ export class ReceivedWrites {
       isPromised,
       lastDeletion,
     };
-    const outcome = await this.#router.appendOwn(hosted, own);
+    const outcome = await this.#router.own.append(hosted, own);
     // After a failure, the shard may still read the batch.
     received.release?.();
     return outcome;

@@ -270,6 +270,26 @@ test('concurrent writes share an append, and one that waits for others follows i
   assert.deepEqual(await waiting, appended(1));
 });
 
+test('a write that waits for its round is stored under the epoch that holds then', async () => {
+  const world = new World();
+  world.owners(() => 'a', 1, shards, ['b']);
+  const write = () => world.router.write(0, batchOf('i'), { isPromised: true });
+  const both = Promise.all([write(), write()]);
+  const [round] = await world.rounds();
+  await world.scheduler.runFor(5);
+  round?.replyTo.ok([appended(1), appended(1)]);
+  await both;
+
+  const waiting = write();
+  assert.deepEqual(await world.rounds(), []);
+  world.owners(() => 'a', 3, shards, ['b']);
+  await world.scheduler.runFor(300);
+  const [append] = await world.appends();
+  assert.equal(append?.epoch, world.view.sampleEpoch(0));
+  append.replyTo.ok(appended(1));
+  await waiting;
+});
+
 test('nothing is appended to a shard that moves away while it is being opened', async () => {
   const world = new World();
   world.owners(() => 'a');

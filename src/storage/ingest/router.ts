@@ -25,22 +25,21 @@ import {
   notOwnerError,
   type PeerChannel,
 } from '../shards/index.ts';
-import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
+import { type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
+import { attemptDeadlineMs, OwnAppends } from './own_appends.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { RecentRefusals } from './refused_series.ts';
+import type { RouteOptions } from './route_options.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
-import { WriteRounds } from './write_rounds.ts';
 
 /** How long a batch is retried while its shard has no reachable owner. Longer than a failover takes. */
 const routeDeadlineMs = 15_000;
-/** The same deadline that another node has for an append. */
-const attemptDeadlineMs = 5_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
 
@@ -58,75 +57,18 @@ interface Attempts {
 
 type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
 
-export interface RouteOptions {
-  /** An earlier attempt may have stored some of the samples. */
-  readonly isRepeated?: boolean;
-  /** Set for a handoff. The samples are merged at any age, under this epoch. */
-  readonly handOverEpoch?: number;
-  /**
-   * With `handOverEpoch`, see AppendOptions. With `hasSenders`, these are held samples that an owner resends,
-   * and `lastDeletion` applies.
-   */
-  readonly isLate?: boolean;
-  /** With `handOverEpoch`, for stored samples: the last deletion that was applied to them. The owner applies later ones. */
-  readonly lastDeletion?: number | undefined;
-  /**
-   * For scrapes and rule results: the last deletion that was known at their first attempt. That attempt may have been
-   * stored and then deleted, so later deletions apply to a resend. Not for clients, who may have seen a deletion
-   * complete that this node does not know yet.
-   */
-  readonly knownDeletion?: number;
-  /** The client gets an acknowledgement, so the required number of replicas must have the samples. */
-  readonly isPromised?: boolean;
-  /** No client waits for the result, so the write may be delayed to save work. */
-  readonly mayWait?: boolean;
-  /** Series may have the sender label, so the owner chooses between redundant senders. */
-  readonly hasSenders?: boolean;
-  /** See AppendOptions. */
-  readonly isRuleResult?: boolean;
-}
-
-/** An append to a shard that this worker owns. */
-export interface OwnAppend
-  extends Pick<
-    RouteOptions,
-    'isPromised' | 'mayWait' | 'hasSenders' | 'isRuleResult' | 'isLate' | 'lastDeletion'
-  > {
-  /** The same object for all parts of a request. */
-  readonly request: object;
-  readonly batch: WriteBatch;
-  readonly encoded?: AppendOptions['encoded'];
-  readonly epoch: number;
-  readonly bypassOutOfOrder: boolean;
-  readonly isRepeated: boolean;
-}
-
-type HostedShard = Awaited<ReturnType<HostedShards['host']>>;
-
-/** A client's write that waits for its round. */
-interface GatheredWrite {
-  readonly hosted: HostedShard;
-  readonly request: object;
-  readonly own: OwnAppend;
-  readonly deadlineMs: number;
-  readonly splits: number;
-}
-
 export class Router {
+  readonly own: OwnAppends;
   readonly senders: Senders;
   readonly refusals: RecentRefusals;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
   readonly #peers: PeerChannel;
   readonly #clock: Clock;
-  readonly #minInSync: number;
   readonly #splitter = new BatchSplitter();
   readonly #cutter = new BatchCutter();
   readonly #sent: SentBatches;
   readonly #owners: OwnerWatch;
-  readonly #rounds: WriteRounds<GatheredWrite, AppendOutcome>;
-  readonly #stored: StoredSamples;
-  readonly #totals: EarlierTotals;
   /** Caches the shard of each target's label set. */
   #shardOf = new WeakMap<Labels, number>();
   /** The shard count that the cache is valid for. */
@@ -146,13 +88,11 @@ export class Router {
     log: Logger = silentLogger,
     totals: TotalsDeps = { reportGap: () => undefined, isTableCurrent: async () => true },
   ) {
-    this.#minInSync = minInSync;
     this.#view = view;
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
     const stored = new StoredSamples(view, select, clock);
-    this.#stored = stored;
     this.senders = new Senders(view, stored, {
       clock,
       log,
@@ -160,7 +100,7 @@ export class Router {
       resend: (batch, lastDeletion) => this.ingest(batch, { hasSenders: true, isLate: true, lastDeletion }),
       write: (shard, batch) => this.write(shard, batch, { mayWait: true }),
     });
-    this.#totals = new EarlierTotals(
+    const earlier = new EarlierTotals(
       view,
       stored,
       (shard) => this.write(shard, new WriteBatchBuilder().finish()),
@@ -168,7 +108,7 @@ export class Router {
     );
     this.refusals = new RecentRefusals(clock);
     this.#owners = new OwnerWatch(view);
-    this.#rounds = new WriteRounds(clock, (writes) => this.#appendGathered(writes));
+    this.own = new OwnAppends(view, { clock, minInSync, stored, senders: this.senders, totals: earlier });
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
@@ -363,132 +303,11 @@ export class Router {
     const lastDeletion = lastDeletionOf(options, isRepeated);
     const own = { ...options, request: options, batch, epoch, bypassOutOfOrder, isRepeated, lastDeletion };
     try {
-      return await this.#owners.whileOwner(shard, this.#view.self, this.appendOwn(hosted, own, deadlineMs));
+      return await this.#owners.whileOwner(shard, this.#view.self, this.own.append(hosted, own, deadlineMs));
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
       throw error;
     }
-  }
-
-  appendOwn(
-    hosted: HostedShard,
-    own: OwnAppend,
-    deadlineMs: number = attemptDeadlineMs,
-  ): Promise<AppendOutcome> {
-    const { store } = hosted;
-    assert(this.#view.owns(store.shard), 'ingest invariant violated: only the owner appends to a shard');
-    if (own.isPromised === true && own.hasSenders !== true && !hasDeltas(own.batch))
-      return this.#rounds.add(
-        store.shard,
-        { hosted, request: own.request, own, deadlineMs, splits: this.#view.splits },
-        own.batch.refs.length,
-      );
-    const append = async (
-      batch: WriteBatch,
-      bypassOutOfOrder: boolean,
-      isRepeated: boolean,
-      more: Pick<AppendOptions, 'earlierTotals' | 'precondition'> = {},
-    ): Promise<AppendOutcome> => {
-      const [outcome] = await this.#ask(hosted, [batch], own, deadlineMs, {
-        bypassOutOfOrder,
-        isRepeated,
-        ...more,
-      });
-      return outcome as AppendOutcome;
-    };
-    if (hasDeltas(own.batch)) {
-      assert(!own.bypassOutOfOrder, 'ingest invariant violated: a handoff carries totals, not deltas');
-      return this.#totals.append(store, own.batch, (earlierTotals) =>
-        append(own.batch, false, true, { earlierTotals }),
-      );
-    }
-    if (own.hasSenders !== true) return append(own.batch, own.bypassOutOfOrder, own.isRepeated);
-    return this.senders.append(
-      store,
-      own.batch,
-      deadlineMs,
-      (chosen, kind, precondition) =>
-        append(chosen, kind === 'fill', kind === 'repeat' || own.isRepeated, { precondition }),
-      own.isLate === true ? (own.lastDeletion ?? 0) : undefined,
-    );
-  }
-
-  /** The writes differ only in their batches. If the oldest one's view of the shard still holds, so do the others'. */
-  #appendGathered(writes: readonly GatheredWrite[]): Promise<AppendOutcome[]> {
-    const { hosted, own, splits } = writes[0] as GatheredWrite;
-    const { shard } = hosted.store;
-    if (!this.#view.isAt(splits)) throw splitError();
-    if (this.#view.sampleEpoch(shard) !== own.epoch) throw notOwnerError(shard, this.#view.self);
-    const deadlineMs = writes.reduce((longest, write) => Math.max(longest, write.deadlineMs), 0);
-    return this.#ask(
-      hosted,
-      writes.map((write) => write.own.batch),
-      own,
-      deadlineMs,
-    );
-  }
-
-  #ask(
-    { actor, store }: HostedShard,
-    batches: readonly WriteBatch[],
-    own: OwnAppend,
-    deadlineMs: number,
-    terms: Pick<OwnAppend, 'bypassOutOfOrder' | 'isRepeated'> &
-      Pick<AppendOptions, 'earlierTotals' | 'precondition'> = own,
-  ): Promise<AppendOutcome[]> {
-    const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
-    // A sample that fills a gap of another sender is merged too.
-    const isLate = own.isLate === true || own.hasSenders === true;
-    return this.withReplicas(store.shard, isPromised, () =>
-      actor.ask<AppendOutcome[]>(
-        (replyTo) => ({
-          type: 'append',
-          batches,
-          encoded: own.hasSenders === true || batches.length > 1 ? undefined : own.encoded,
-          epoch,
-          bypassOutOfOrder: terms.bypassOutOfOrder,
-          isLate,
-          lastDeletion: this.#appliedDeletion(own),
-          mayWait,
-          // A client resends a request whose response it did not get.
-          isRepeated: terms.isRepeated || isPromised,
-          isRuleResult,
-          earlierTotals: terms.earlierTotals,
-          precondition: terms.precondition,
-          mayBeLiveElsewhere: (labels, timeMs) =>
-            this.#stored.mayBeLiveElsewhere(store.shard, labels, timeMs),
-          replyTo,
-        }),
-        deadlineMs,
-      ),
-    );
-  }
-
-  /** The store drops the samples that the deletions after this one remove. Undefined if it drops none. */
-  #appliedDeletion({ hasSenders, bypassOutOfOrder, isLate, lastDeletion }: OwnAppend): number | undefined {
-    if (hasSenders === true) return undefined;
-    if (bypassOutOfOrder && isLate !== true) return lastDeletion ?? 0;
-    // A resent scrape does not wait until this node has learned of a deletion.
-    return lastDeletion === undefined ? undefined : Math.min(lastDeletion, this.#view.deletions.last);
-  }
-
-  /**
-   * Appends to a shard and checks that this node still owns it afterwards: an append may wait for the store, and a
-   * former owner replicates to no one. For an acknowledged write, rejects with `too_few_copies` unless enough
-   * replicas are in sync both before and after, since a replica that timed out meanwhile lacks the samples.
-   */
-  async withReplicas<T>(shard: number, isPromised: boolean, append: () => Promise<T>): Promise<T> {
-    // A write may have waited for earlier samples. The new owner would never learn of what is stored here now.
-    if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
-    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
-    const epoch = this.#view.table.shards[shard]?.epoch;
-    const { splits } = this.#view;
-    const outcome = await append();
-    if (!this.#view.isAt(splits)) throw splitError();
-    if (!this.#view.owns(shard) || this.#view.table.shards[shard]?.epoch !== epoch)
-      throw notOwnerError(shard, this.#view.self);
-    if (isPromised) this.#view.requireReplicas(shard, this.#minInSync);
-    return outcome;
   }
 
   async #writeRemote(

@@ -21,7 +21,7 @@ type WriteRequest = Extract<ShardRequest, { type: 'write' }>;
 export interface WriteDeps {
   readonly view: ClusterView;
   readonly hosted: HostedShards;
-  readonly router: Pick<Router, 'withReplicas'>;
+  readonly router: Pick<Router, 'own'>;
 }
 
 const nothing = { added: 0, present: 0, conflicting: 0 };
@@ -84,7 +84,9 @@ export class ShardWrites {
     };
     assertReady();
     try {
-      return await (mode === 'check' ? compareAndStore() : router.withReplicas(shard, true, compareAndStore));
+      return await (mode === 'check'
+        ? compareAndStore()
+        : router.own.withReplicas(shard, true, compareAndStore));
     } catch (error) {
       if (error instanceof Misplaced) return { ...nothing, isMisplaced: true };
       throw error;

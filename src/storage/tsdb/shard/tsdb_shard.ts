@@ -22,7 +22,6 @@ import {
   assertRoomForTombstones,
   type DeletedRange,
   deleteRanges,
-  verdictPlacer,
   withoutRanges,
 } from './maintenance/deletions.ts';
 import { ShardBucket } from './maintenance/shard_bucket.ts';
@@ -176,8 +175,8 @@ export class TsdbShard implements ShardStore {
     if (this.isRetired) throw splitError();
     options.precondition?.();
     const missed = options.missedDeletions?.();
-    let batches = missed === undefined ? given : given.map((batch) => withoutRanges(batch, missed));
-    const placers = missed?.length ? given.map((batch) => verdictPlacer(batch, missed)) : undefined;
+    const kept = missed?.length ? given.map((batch) => withoutRanges(batch, missed)) : undefined;
+    let batches = kept?.map(({ batch }) => batch) ?? given;
     const hasTotals = batches.some(hasDeltas);
     if (hasTotals) {
       assert(batches.length === 1, 'a batch of deltas is appended alone');
@@ -226,7 +225,7 @@ export class TsdbShard implements ShardStore {
             mayBeFlushed(outcome) ? this.#retryFlushed(batches[at] as WriteBatch, outcome, isBulk) : outcome,
           ),
         );
-    placers?.forEach((inPlaces, at) => {
+    kept?.forEach(({ inPlaces }, at) => {
       const outcome = final[at] as AppendOutcome;
       if (outcome.verdicts !== undefined) outcome.verdicts = inPlaces(outcome.verdicts);
     });

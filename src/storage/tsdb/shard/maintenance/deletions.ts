@@ -104,25 +104,28 @@ function keptBy(
   };
 }
 
-/**
- * Returns a function that moves the verdicts on the samples that `withoutRanges` kept to their places in `batch`. The others
- * get 0, which is `ok`. The function does not read the batch, whose columns may have been reused.
- */
-export function verdictPlacer(
-  batch: WriteBatch,
-  ranges: readonly DeletedRange[],
-): (verdicts: Uint8Array) => Uint8Array {
+interface KeptSamples {
+  readonly batch: WriteBatch;
+  /**
+   * Moves the verdicts on the kept samples to their places in the given batch. The others get 0, which is `ok`. It does
+   * not read that batch, whose columns may have been reused.
+   */
+  readonly inPlaces: (verdicts: Uint8Array) => Uint8Array;
+}
+
+export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[]): KeptSamples {
   const areKept = Array.from(batch.refs, keptBy(batch, ranges));
-  return (verdicts) => {
-    let next = 0;
-    return Uint8Array.from(areKept, (isKept) => (isKept ? (verdicts[next++] as number) : 0));
+  return {
+    batch: filtered(batch, (_, i) => areKept[i] === true),
+    inPlaces: (verdicts) => {
+      let next = 0;
+      return Uint8Array.from(areKept, (isKept) => (isKept ? (verdicts[next++] as number) : 0));
+    },
   };
 }
 
-export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[] | undefined): WriteBatch {
-  if (ranges === undefined || ranges.length === 0) return batch;
+function filtered(batch: WriteBatch, isKept: (_: unknown, i: number) => boolean): WriteBatch {
   const { refs, timestamps, values, startTimes } = batch;
-  const isKept = keptBy(batch, ranges);
   // Values move as integers, so that a stale marker keeps its bits.
   const bits = new BigUint64Array(values.buffer, values.byteOffset, refs.length);
   const { histograms: all, ...rest } = batch;
