@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { copyFile, mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { WebSocket } from 'ws';
 import { type Clock, silentLogger, systemClock } from '../base/index.ts';
 import { ChannelClient } from './channel/client.ts';
 import { closedError } from './channel/pipe.ts';
@@ -23,13 +27,22 @@ interface Given {
   readonly tls?: ClusterTlsFiles;
   readonly clock?: Clock;
   readonly clusterId?: string;
+  readonly onInfo?: () => void;
   readonly ports?: readonly number[];
 }
 
 /** A listener that echoes each request, and the nodes that have called it. */
 async function openListener(
   context: TestContext,
-  { nodeId, secret = 's', tls, clock = systemClock, clusterId = '', ports = [] }: Given,
+  {
+    nodeId,
+    secret = 's',
+    tls,
+    clock = systemClock,
+    clusterId = '',
+    ports = [],
+    onInfo = () => undefined,
+  }: Given,
 ) {
   const callers: string[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
@@ -38,8 +51,9 @@ async function openListener(
     {
       clusterId: () => clusterId,
       clock,
-      log: silentLogger,
+      log: { ...silentLogger, info: onInfo },
       onCaller: (caller, pipe) => {
+        if (caller === 'gone') throw closedError(`gone is no member ${'é'.repeat(200)}`);
         callers.push(caller);
         new ChannelServer(pipe, async ({ payload }) => [payload], systemClock);
       },
@@ -112,4 +126,60 @@ test('a worker skips ports that are in use, and names the flag when none is free
     openListener(context, { nodeId: 'c', ports: [a.listener.port] }),
     /--cluster\.worker-ports/,
   );
+});
+
+test('a caller learns why the worker refuses it, and other clients are served nothing', async (context) => {
+  const { listener, callers } = await openListener(context, { nodeId: 'a' });
+  const gone = await openListener(context, { nodeId: 'gone' });
+  await assert.rejects(gone.dial(listener.port), /gone is no member/);
+  assert.equal((await fetch(`http://127.0.0.1:${listener.port}`)).status, 426);
+  const [, reason] = await once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'close');
+  assert.equal(String(reason), 'the caller names no cluster');
+  assert.deepEqual(callers, []);
+});
+
+test('a listener that closes fails the requests of its streams', async (context) => {
+  const a = await openListener(context, { nodeId: 'a' });
+  const b = await openListener(context, { nodeId: 'b' });
+  const client = await a.dial(b.listener.port);
+  b.listener.close();
+  await assert.rejects(
+    client.request({ kind: '', shards: [], payload: new Uint8Array(), deadlineMs: 60_000 }),
+    {
+      code: 'CLUSTER_PEER_UNAVAILABLE',
+      message: /^stream with/,
+    },
+  );
+});
+
+test('a certificate for another name is refused', async (context) => {
+  const a = await openListener(context, { nodeId: 'a', tls: { ...filesOf('server'), serverName: 'other' } });
+  const b = await openListener(context, { nodeId: 'b', tls: filesOf('server') });
+  await assert.rejects(a.dial(b.listener.port), /altnames/);
+});
+
+test('new streams use a renewed certificate in both directions', async (context) => {
+  const folder = await mkdtemp(join(tmpdir(), 'torchring-listener-'));
+  context.after(() => rm(folder, { recursive: true }));
+  const tls = { ...filesOf('server'), certFile: join(folder, 'pem'), keyFile: join(folder, 'key') };
+  const install = async (name: string) => {
+    await copyFile(filesOf(name).certFile, tls.certFile);
+    await copyFile(filesOf(name).keyFile, tls.keyFile);
+  };
+  await install('stranger');
+  const timers: (() => void)[] = [];
+  const after: Clock['after'] = (_, run) => {
+    timers.push(run);
+    return { cancel: () => undefined };
+  };
+  const { promise: reloaded, resolve: onInfo } = Promise.withResolvers<void>();
+  const a = await openListener(context, { nodeId: 'a', tls, clock: { ...systemClock, after }, onInfo });
+  const b = await openListener(context, { nodeId: 'b', tls: filesOf('server') });
+  await assert.rejects(a.dial(b.listener.port), TransportError);
+  await assert.rejects(b.dial(a.listener.port), TransportError);
+  await install('server');
+  timers[0]?.();
+  await reloaded;
+  await Promise.all([a.dial(b.listener.port), b.dial(a.listener.port)]);
+  assert.deepEqual([a.callers, b.callers], [['b'], ['a']]);
 });

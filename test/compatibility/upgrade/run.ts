@@ -93,7 +93,6 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   await cluster.replace('a', currentProgram);
   const a = cluster.node('a');
   await untilProblem(a, /features stay off.*: b, c$/);
-  await a.waitFor('worker streams to both', async () => (await a.metric('torchring_worker_lines')) === 2);
   await cluster.lead('b');
   await agree(cluster, ['a', 'b'], 'team', 'shop');
   await checkCommands(program, a);
@@ -113,6 +112,11 @@ test(`three nodes upgrade from ${release.version} one at a time under writes and
   await cluster
     .node('a')
     .waitFor('the upgrade is complete', async () => !(await cluster.node('a').hasProblem('upgrade_pending')));
+  for (const node of names.map((name) => cluster.node(name)))
+    await node.waitFor(
+      'worker streams to both',
+      async () => (await node.metric('torchring_worker_lines')) === 2,
+    );
 
   await cluster.assertNothingLost();
   for (const name of names) {

@@ -105,7 +105,7 @@ export class NodeServer {
   }
 
   /** The call's context, or undefined when it was refused with the given status. */
-  #admit(call: AnyCall, refuse: (error: Partial<ServiceError>) => void): CallContext | undefined {
+  protected admit(call: AnyCall, refuse: (error: Partial<ServiceError>) => void): CallContext | undefined {
     const headerOf = (name: string): string => String(call.metadata.get(name)[0] ?? '');
     const reason = this.#gate.refusalOf(call.getPeer(), headerOf);
     if (reason !== undefined) {
@@ -124,7 +124,7 @@ export class NodeServer {
       context: CallContext,
     ) => Promise<Message>;
     return (call, callback) => {
-      const context = this.#admit(call, (error) => callback(error));
+      const context = this.admit(call, (error) => callback(error));
       if (context === undefined) return;
       handler(call.request, context).then(
         (response) => callback(null, response),
@@ -136,7 +136,7 @@ export class NodeServer {
   #open(stream: ServerStream): void {
     // The library ends the stream with the error as its status.
     stream.on('error', () => undefined);
-    const caller = this.#admit(stream, (error) => stream.emit('error', error));
+    const caller = this.admit(stream, (error) => stream.emit('error', error));
     if (caller === undefined) return;
     const pipe = serverPipe(stream);
     const [shard] = stream.metadata.get(shardHeader);
