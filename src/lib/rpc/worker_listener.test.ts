@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns/promises';
 import { once } from 'node:events';
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -72,13 +74,20 @@ async function openListener(
 }
 
 for (const isSecured of [false, true]) {
-  test(`workers of one cluster connect, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
+  test(`workers connect, or learn why they are refused, ${isSecured ? 'with' : 'without'} TLS`, async (context) => {
     const tls = isSecured ? { tls: filesOf('server') } : {};
     const a = await openListener(context, { nodeId: 'a', ...tls });
     const b = await openListener(context, { nodeId: 'b', ...tls });
     const client = await a.dial(b.listener.port);
     const payload = new Uint8Array(3 << 20).fill(7);
     assert.deepEqual(await client.request({ kind: '', shards: [], payload, deadlineMs: 60_000 }), [payload]);
+    for (const [given, reason] of [
+      [{ nodeId: 'gone' }, /gone is no member é+$/],
+      [{ nodeId: 'x', secret: 'other' }, /secret differs/],
+    ] as const) {
+      const refused = await openListener(context, { ...given, ...tls });
+      await assert.rejects(refused.dial(b.listener.port), reason);
+    }
     assert.deepEqual(b.callers, ['a']);
   });
 }
@@ -128,13 +137,10 @@ test('a worker skips ports that are in use, and names the flag when none is free
   );
 });
 
-test('a caller learns why the worker refuses it, and other clients are served nothing', async (context) => {
+test('other clients are served nothing', async (context) => {
   const { listener, callers } = await openListener(context, { nodeId: 'a' });
-  const gone = await openListener(context, { nodeId: 'gone' });
-  await assert.rejects(gone.dial(listener.port), /gone is no member/);
   assert.equal((await fetch(`http://127.0.0.1:${listener.port}`)).status, 426);
-  const [, reason] = await once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'close');
-  assert.equal(String(reason), 'the caller names no cluster');
+  await assert.rejects(once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'open'), /403/);
   assert.deepEqual(callers, []);
 });
 
@@ -182,4 +188,18 @@ test('new streams use a renewed certificate in both directions', async (context)
   await reloaded;
   await Promise.all([a.dial(b.listener.port), b.dial(a.listener.port)]);
   assert.deepEqual([a.callers, b.callers], [['b'], ['a']]);
+});
+
+test('a worker listens on every address of its host name', async (context) => {
+  const a = await openListener(context, { nodeId: 'a' });
+  const lookup = context.mock.method(dns, 'lookup', async () => [
+    { address: '::1' },
+    { address: '127.0.0.1' },
+  ]);
+  syncBuiltinESMExports();
+  const b = await openListener(context, { nodeId: 'b', ports: [a.listener.port, 0] });
+  lookup.mock.restore();
+  syncBuiltinESMExports();
+  await a.dial(b.listener.port);
+  assert.deepEqual(b.callers, ['a']);
 });

@@ -2,6 +2,7 @@
  * A worker's own listener, and its connections to those of other nodes. Each is a WebSocket with one packet of the channel
  * in each message. It has no keepalive: the channel pings only while requests are pending.
  */
+import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -19,30 +20,44 @@ import type { ListenerDeps, ListenerOptions, WorkerListener } from './listener_t
 import { TlsFileWatch } from './tls_files.ts';
 import { peerNameCheck } from './tls_names.ts';
 
-/** The reason of a close frame is cut at this length, which may be within a character. */
+const refusalHeader = 'torchring-refusal';
+/** Of a close frame. */
 const reasonBytesMax = 123;
 const goingAway = 1001;
-const socketOptions = { maxPayload: messageBytesMax, perMessageDeflate: false, skipUTF8Validation: true };
+const socketOptions = { maxPayload: messageBytesMax, perMessageDeflate: false, closeTimeout: 1_000 };
+
+/** By address. Undefined stands for all of them. */
+type Servers = ReadonlyMap<string | undefined, Server>;
 
 export async function listen(options: ListenerOptions, deps: ListenerDeps): Promise<WorkerListener> {
+  const addresses =
+    options.host === ''
+      ? [undefined]
+      : (await lookup(options.host, { all: true })).map(({ address }) => address);
   const watch = options.tls && (await TlsFileWatch.open(options.tls, deps));
-  const server = watch === undefined ? createServer() : tlsServer(watch);
+  const servers: Servers = new Map(
+    addresses.map((address) => [address, watch === undefined ? createServer() : tlsServer(watch)]),
+  );
+  const gate = new Gate(options.identity, deps);
   const connections = new Set<Socket>();
-  server.on('connection', (connection) => {
-    connections.add(connection);
-    connection.on('close', () => connections.delete(connection));
-  });
-  acceptStreams(server, new Gate(options.identity, deps), deps);
+  for (const server of servers.values()) {
+    acceptStreams(server, gate, deps);
+    server.on('connection', (connection) => {
+      connections.add(connection);
+      connection.on('close', () => connections.delete(connection));
+    });
+    server.on('error', (error) => {
+      if (server.listening) deps.log.warn({ err: errorText(error) }, 'Failed to accept a worker stream');
+    });
+  }
   const close = (): void => {
     watch?.stop();
-    server.close();
+    // The handshakes that end here are not those of strangers.
+    for (const server of servers.values()) server.close().removeAllListeners('tlsClientError');
     for (const connection of connections) connection.destroy();
   };
   try {
-    const port = await listenOnFirstFree(server, options);
-    server.on('error', (error) =>
-      deps.log.warn({ err: errorText(error) }, 'Failed to accept a worker stream'),
-    );
+    const port = await listenOnFirstFree(servers, options);
     return { port, dial: (target) => dial(target, watch, options, deps), close };
   } catch (error) {
     close();
@@ -63,37 +78,67 @@ function tlsServer(watch: TlsFileWatch): Server {
 }
 
 function acceptStreams(server: Server, gate: Gate, { clusterId, onCaller }: ListenerDeps): void {
-  const upgrades = new WebSocketServer({ ...socketOptions, noServer: true, clientTracking: false });
+  const verifyClient: WebSocket.VerifyClientCallbackAsync = ({ req: request }, respond) => {
+    const { remoteAddress = '', remotePort = 0 } = request.socket;
+    const refusal =
+      gate.refusalOf(`${remoteAddress}:${remotePort}`, (name) => headerOf(request, name)) ??
+      clusterIdMismatch(clusterId(), headerOf(request, clusterIdHeader));
+    if (refusal === undefined) respond(true);
+    else respond(false, 403, undefined, { [refusalHeader]: refusal });
+  };
+  const upgrades = new WebSocketServer({
+    ...socketOptions,
+    verifyClient,
+    noServer: true,
+    clientTracking: false,
+  });
   gate.logTlsFailures(server);
   server.on('request', (_, response) =>
-    response.writeHead(426, { upgrade: 'websocket', connection: 'close' }).end(),
+    response.writeHead(426, { upgrade: 'websocket', connection: 'upgrade, close' }).end(),
   );
-  server.on('upgrade', (request: IncomingMessage, connection: Socket, head: Buffer) => {
-    const headerOf = (name: string): string => String(request.headers[name] ?? '');
-    const refusal =
-      gate.refusalOf(`${connection.remoteAddress}:${connection.remotePort}`, headerOf) ??
-      clusterIdMismatch(clusterId(), headerOf(clusterIdHeader));
+  server.on('upgrade', (request, connection, head) =>
     upgrades.handleUpgrade(request, connection, head, (socket) => {
-      const pipe = socketPipe(socket, headerOf(fromHeader));
+      const caller = headerOf(request, fromHeader);
+      const pipe = socketPipe(socket, caller);
       try {
-        if (refusal !== undefined) throw closedError(refusal);
-        onCaller(headerOf(fromHeader), pipe);
+        onCaller(caller, pipe);
         // An empty packet tells the caller that the stream is accepted.
         pipe.send(new Uint8Array());
       } catch (error) {
         pipe.close(closedError(errorText(error)));
       }
-    });
-  });
+    }),
+  );
 }
 
-async function listenOnFirstFree(server: Server, { host, ports = [] }: ListenerOptions): Promise<number> {
+const headerOf = ({ headers }: IncomingMessage, name: string): string => String(headers[name] ?? '');
+
+const isInUse = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'EADDRINUSE';
+
+/** Skips the addresses that this machine lacks, unless it lacks all. */
+async function listenOn(servers: Servers, wanted: number): Promise<number> {
+  let port: number | undefined;
+  let failure: unknown;
+  for (const [host, server] of servers) {
+    try {
+      await once(server.listen({ host, port: port ?? wanted }), 'listening');
+      ({ port } = server.address() as AddressInfo);
+    } catch (error) {
+      if (isInUse(error)) throw error;
+      failure = error;
+    }
+  }
+  if (port === undefined) throw failure;
+  return port;
+}
+
+async function listenOnFirstFree(servers: Servers, { ports = [] }: ListenerOptions): Promise<number> {
   for (const port of ports.length > 0 ? ports : [0]) {
     try {
-      await once(server.listen({ host: host || undefined, port }), 'listening');
-      return (server.address() as AddressInfo).port;
+      return await listenOn(servers, port);
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EADDRINUSE') throw error;
+      if (ports.length === 0 || !isInUse(error)) throw error;
+      for (const server of servers.values()) if (server.listening) server.close();
     }
   }
   const message = `every port of --cluster.worker-ports=${ports[0]}-${ports.at(-1)} is in use`;
@@ -126,8 +171,10 @@ function dial(
       generateMask: () => undefined,
     });
     const pipe = socketPipe(socket, address);
-    const timer = clock.after(connectMsMin, () =>
-      pipe.lost(closedError(`stream with ${address}: connection timed out`)),
+    const fail = (reason: string): void => pipe.lost(closedError(`stream with ${address}: ${reason}`));
+    const timer = clock.after(connectMsMin, () => fail('connection timed out'));
+    socket.on('unexpected-response', (_, response) =>
+      fail(headerOf(response, refusalHeader) || `HTTP status ${response.statusCode}`),
     );
     pipe.listen(
       () => {
@@ -146,9 +193,8 @@ function socketPipe(socket: WebSocket, peer: string): TransportPipe {
   const pipe = new TransportPipe({
     send: (packet) => socket.send(packet),
     close: ({ message }) => {
-      socket.close(goingAway, Buffer.from(message).subarray(0, reasonBytesMax));
-      // The peer may never confirm it.
-      socket.terminate();
+      const { read } = new TextEncoder().encodeInto(message, new Uint8Array(reasonBytesMax));
+      socket.close(goingAway, message.slice(0, read));
     },
   });
   const lose = (reason: string): void => pipe.lost(closedError(`stream with ${peer}: ${reason}`));
