@@ -205,6 +205,12 @@ class History {
     await Promise.all([
       ...injuries.map(async (injury, i) => {
         await cluster.pause(world.between(0, i === 0 ? 500 : 10_000));
+        // A slow follower may have left the in-sync set since the last round.
+        if (
+          losses.some((loss) => loss === injury) &&
+          cluster.table.shards.some(({ inSync }) => inSync.length < 2)
+        )
+          await cluster.whole();
         await hurt(cluster, victims[i] as VirtualNode, injury);
       }),
       this.#clients.has('splits') && this.#split(),
