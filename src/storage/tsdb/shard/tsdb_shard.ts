@@ -216,7 +216,7 @@ export class TsdbShard implements ShardStore {
           : undefined,
       );
       await Promise.all([stored ?? log.settled(), ...repeated]);
-    } else await stored;
+    } else await (stored ?? this.#writer.confirmRefusals(outcomes));
     if (throttled !== undefined) await throttled;
     const final = !outcomes.some(mayBeFlushed)
       ? outcomes

@@ -247,6 +247,17 @@ test('a series that a replica first saw in a refused exemplar keeps its samples 
     assert.equal((await readAll(pair.replica)).length, 1);
   }));
 
+test('an owner that its followers no longer accept cannot refuse a sample for good', () =>
+  withPair(async ({ owner }) => {
+    const append = (timeMs: number, value: number) =>
+      owner.append(batchOf([{ __name__: 'a' }, timeMs, value]), { epoch: 1, nowMs: beginMs });
+    await append(beginMs, 1);
+    assert.equal((await append(beginMs, 2)).conflicts, 1);
+    owner.setReplicator(() => Promise.reject(new Error('not the owner')));
+    await assert.rejects(append(beginMs, 2), /not the owner/);
+    await assert.rejects(append(beginMs - 1, 2), /not the owner/);
+  }));
+
 test('a batch that repeats samples waits until they are at the replicas', () =>
   withPair(async ({ owner }) => {
     const arrived: PromiseWithResolvers<void>[] = [];

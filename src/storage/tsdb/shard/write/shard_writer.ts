@@ -80,6 +80,15 @@ export class ShardWriter {
     );
   }
 
+  /**
+   * For batches that have left no record. A sender drops what is refused, so the followers must confirm that this
+   * replica is still the owner: a later one may have admitted the series, or deleted the sample in the way.
+   */
+  confirmRefusals(outcomes: readonly AppendOutcome[]): Promise<void> | undefined {
+    if (outcomes.every(({ verdicts }) => verdicts === undefined)) return undefined;
+    return this.replicate?.(recordOf(this.#deps.payload, noSamples), {});
+  }
+
   async barrier(): Promise<void> {
     await Promise.all([
       this.#deps.log.settled(),
