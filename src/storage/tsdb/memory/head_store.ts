@@ -326,6 +326,11 @@ export class HeadStore {
     return standing.count > 0 && standing.equals(0, words, histogram === null ? index * 2 : 0, histogram);
   }
 
+  hasSampleUpTo(ref: number, timeMs: number): boolean {
+    const slot = this.#index.series.slotOf(ref);
+    return slot >= 0 && this.#samples.hasSampleIn(slot, Number.MIN_SAFE_INTEGER, timeMs);
+  }
+
   /**
    * Since when the sample at `timeMs`, which was taken just now, counts; 0 if that is not known. Holds for the series'
    * newer samples too until another is set, so that a series that ever had one needs it set for each that has another.

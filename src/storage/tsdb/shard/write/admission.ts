@@ -189,6 +189,8 @@ export class Admission {
       }
       if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, i))
         verdict = SampleVerdict.duplicate;
+      else if (verdict === SampleVerdict.outOfOrder && this.#wasDropped(batch, refs, i, rules))
+        verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
       countVerdict(outcome, verdict);
@@ -401,6 +403,20 @@ export class Admission {
     else if (isMarker) return SampleVerdict.duplicate;
     this.#refusal ??= refusal;
     return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
+  }
+
+  /** Whether this is the retry of a marker that `#judgeNewSeries` dropped, before later samples created its series. */
+  #wasDropped(batch: WriteBatch, refs: Int32Array, i: number, rules: AdmitRules): boolean {
+    if (!rules.isRepeated || !isStaleAt(batch, i)) return false;
+    const [series, timeMs] = [batch.refs[i] as number, batch.timestamps[i] as number];
+    const ref = refs[series] as number;
+    return (
+      (this.#quotas?.hasLimits === true ||
+        this.#reserve?.isUnderPressure(this.#head.churn.freeSlots) === true) &&
+      ref >= 0 &&
+      !this.#head.hasSampleUpTo(ref, timeMs) &&
+      rules.mayBeLiveElsewhere?.(batch.series.at(series) as Labels, timeMs) !== true
+    );
   }
 
   #isThere({ shard }: AdmitPlace, batch: WriteBatch, i: number): boolean {
