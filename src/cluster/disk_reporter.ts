@@ -223,7 +223,10 @@ export class DiskReporter {
     const current = node.state.table?.shards ?? [];
     // The report may have arrived here as part of a snapshot.
     const shards = node.tableAtPowerReport?.shards ?? current;
-    return this.#recordPowerGap(node, shardsLostWithPower(shards, current, this.#nodeId), shards.length);
+    const lost = shardsLostWithPower(shards, current, this.#nodeId).filter(
+      (shard) => !node.leftWithData.has(shard),
+    );
+    return this.#recordPowerGap(node, lost, shards.length);
   }
 
   async #recordPowerGap(node: GroupNode, numbers: readonly number[], of: number): Promise<void> {

@@ -174,6 +174,8 @@ export class GroupNode {
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
   #hasToldOfDisk = false;
+  /** Shards whose in-sync set another node has left with all its data, since this one has caught up. */
+  readonly leftWithData: Set<number> = new Set();
   #tableAtPowerReport: ControlState['table'];
   /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
   readonly #disks = new Map<string, number>();
@@ -426,6 +428,9 @@ export class GroupNode {
       this.#disks.set(decoded.nodeId, index);
     if (decoded.kind === 'powerLost' && decoded.nodeId === this.#settings.nodeId && this.#isNews(index))
       this.#tableAtPowerReport ??= this.state.table;
+    if (decoded.kind === 'holderFound' && decoded.nodeId !== this.#settings.nodeId && this.#isNews(index))
+      for (const shard of decoded.shards)
+        if (this.state.table?.shards[shard]?.inSync.includes(decoded.nodeId)) this.leftWithData.add(shard);
     for (const change of this.state.apply(decoded)) changes.add(change);
     this.#replacements.observe(this.state.table, decoded.kind === 'setTable' ? decoded.members : undefined);
     // A transfer from an older term was meant for another leader.

@@ -79,3 +79,7 @@ test('samples that an owner without a quorum replicated are found after that own
 test('a node that becomes the only in-sync replica just after it reported a power failure records no gap', async () => {
   await passed(drawHistory(130247));
 });
+
+test('a follower that leaves with all its data just before the report of a power failure causes no gap', async () => {
+  for (const seed of [162004, 162042]) await passed(drawHistory(seed));
+});
