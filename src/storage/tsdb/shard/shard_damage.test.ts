@@ -289,6 +289,26 @@ test('a deletion stays in effect when its entries or the flush state vanish with
   assert.deepEqual(await session(without((key) => key === hex(flushedKey(number)))), [7]);
 });
 
+test('a sample that was deleted from a block does not return from the WAL when the flush state is lost', async () => {
+  const disk = new MemoryDisk();
+  const matchers = [Matcher.create(MatchType.Equal, '__name__', 'fresh')];
+  const store = await openStore(disk, new LogSpy());
+  const shard = await store.openShard(number);
+  // The newer sample keeps the record in the WAL.
+  await shard.append(batchOf([fresh, beginMs, 0], [fresh, nowMs, 1]), { epoch: 1, nowMs });
+  await shard.maintain(nowMs);
+  await shard.applyDeletions([{ matchers, fromMs: 0, toMs: beginMs }], 1);
+  await store.close();
+  for (const key of disk.keys) if (key === hex(flushedKey(number)) || kindOf(key) === 'H') disk.delete(key);
+  const reopened = await openStore(disk, new LogSpy());
+  const found = await (await reopened.openShard(number)).select(matchers, 0, nowMs);
+  await reopened.close();
+  assert.deepEqual(
+    found.flatMap(({ values }) => [...values]),
+    [1],
+  );
+});
+
 /** The letter of a shard's key. */
 function kindOf(key: string): string {
   return key.startsWith('ffff') ? 'store' : Buffer.from(key.slice(4, 6), 'hex').toString();

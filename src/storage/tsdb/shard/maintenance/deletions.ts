@@ -70,7 +70,11 @@ function deleteRange(parts: Parts, range: DeletedRange): Promise<void> {
   return blocks.delete(matchers, fromMs, toMs, (alongside) => {
     parts.pastChanges.note(fromMs, parts.clock.nowMs());
     parts.bySeries.noteDeletion(matchers, fromMs, toMs);
-    if (head.delete(shard, matchers, fromMs, toMs) === 0) return commit.write(alongside, durable);
+    // The WAL may still have flushed samples, and a replay takes them if damage has destroyed the flush state.
+    const floorMs = head.floorMs(shard);
+    const mayBeFlushed = fromMs < floorMs || (alongside.length > 0 && Number.isFinite(floorMs));
+    if (head.delete(shard, matchers, fromMs, toMs) === 0 && !mayBeFlushed)
+      return commit.write(alongside, durable);
     const onDeletion = blocks.storage.deletions.noteRecord;
     return parts.writer.write(0, newestMs, () => encodeDeletion(parts.payload, range), {
       ...durable,
