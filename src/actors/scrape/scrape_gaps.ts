@@ -11,6 +11,8 @@ import {
   type KnownGap,
   Labels,
   matchersCovering,
+  matchesAll,
+  metricNameLabel,
   missedBetween,
 } from '../../lib/model/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
@@ -165,8 +167,10 @@ export class ScrapeGaps {
       if (!this.#isSettled(shard)) return false;
       const lastMs = await this.#previousMs(suspect.writer, suspect.timestampMs);
       if (lastMs === undefined) continue;
-      found.set(shard, (found.get(shard) ?? 0) + 1);
-      const range = await this.#missedSince(lastMs, suspect);
+      const knownMs = this.#afterDeletions(lastMs, suspect.writer);
+      // A deleted target says nothing about the others.
+      if (knownMs === lastMs) found.set(shard, (found.get(shard) ?? 0) + 1);
+      const range = await this.#missedSince(lastMs, knownMs, suspect);
       if (range === undefined) continue;
       const jobs = [...group.jobs];
       reportGap({
@@ -179,12 +183,31 @@ export class ScrapeGaps {
     return true;
   }
 
-  async #missedSince(lastMs: number, suspect: Suspect): Promise<Range | undefined> {
+  /** The end of the deletions of the whole target that follow its scrape at `lastMs`. Those scrapes are not missing. */
+  #afterDeletions(lastMs: number, writer: TargetWriter): number {
+    const heartbeat = heartbeatOf(writer);
+    const isTargetLabel = (name: string): boolean => name !== metricNameLabel && heartbeat.get(name) !== '';
+    // Series with other labels than the target's may have been kept.
+    if (writer.isShared) return lastMs;
+    return this.#deps.view.deletions
+      .after(0)
+      .filter(
+        ({ matchers }) =>
+          matchers.every(({ name }) => isTargetLabel(name)) && matchesAll(matchers, heartbeat),
+      )
+      .sort((a, b) => a.fromMs - b.fromMs)
+      .reduce(
+        (endMs, { fromMs, toMs }) => (fromMs <= endMs + writer.intervalMs ? Math.max(endMs, toMs) : endMs),
+        lastMs,
+      );
+  }
+
+  async #missedSince(lastMs: number, knownMs: number, suspect: Suspect): Promise<Range | undefined> {
     const { writer, former, configuredMs, timestampMs } = suspect;
     const { clock } = this.#deps;
     const startedMs = clock.nowMs() - clock.monotonicMs() + this.#startedMs;
     const missed = (untilMs: number, intervalMs: number): Range | undefined =>
-      missedBetween(lastMs, untilMs, { intervalMs, startedMs });
+      missedBetween(knownMs, untilMs, { intervalMs, startedMs });
     if (former === undefined) {
       if (this.#hasVanishedAfter(lastMs, writer)) return undefined;
       const range = missed(timestampMs, writer.intervalMs);

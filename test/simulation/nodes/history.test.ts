@@ -83,3 +83,7 @@ test('a node that becomes the only in-sync replica just after it reported a powe
 test('a follower that leaves with all its data just before the report of a power failure causes no gap', async () => {
   for (const seed of [162004, 162042]) await passed(drawHistory(seed));
 });
+
+test('scrapes that are deleted just before their target moves are not taken for missed ones', async () => {
+  await passed(drawHistory(163062));
+});
