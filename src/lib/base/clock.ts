@@ -11,6 +11,8 @@ export interface Clock {
   nowMs(): number;
   /** Wall time without forward jumps that are not confirmed yet. Where a clock has it, deletions go by it. */
   confirmedMs?(): number;
+  /** It has not been compared with the clock of any other node. */
+  readonly isUncompared?: boolean;
   /** Monotonic time in milliseconds from an arbitrary start, with fractions. */
   monotonicMs(): number;
   /** Calls `run` once after `delayMs`. */

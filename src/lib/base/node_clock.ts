@@ -27,6 +27,11 @@ export class NodeClock implements Clock {
     return Math.abs(systemMs - clusterMs) <= clockToleranceMs ? systemMs : Math.round(clusterMs);
   }
 
+  /** A comparison ends with an agreed time, or with a limit on the confirmed one. */
+  get isUncompared(): boolean {
+    return this.clusterOriginMs === undefined && this.confirmedUpToMs === Number.POSITIVE_INFINITY;
+  }
+
   confirmedMs(): number {
     return Math.min(this.nowMs(), this.confirmedUpToMs);
   }

@@ -1,7 +1,7 @@
 /** Appends to the shards that this worker owns: in a round, as totals of deltas, or after the choice between redundant senders. */
-import { assert, type Clock } from '../../lib/base/index.ts';
+import { assert, type Clock, CodedError } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
-import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
+import { actorErrorCodes, type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
 import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import type { EarlierTotals } from './earlier_totals.ts';
 import type { RouteOptions } from './route_options.ts';
@@ -126,7 +126,7 @@ export class OwnAppends {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
     // A sample that fills a gap of another sender is merged too.
     const isLate = own.isLate === true || own.hasSenders === true;
-    return this.withReplicas(store.shard, isPromised, () =>
+    const appended = this.withReplicas(store.shard, isPromised, () =>
       actor.ask<AppendOutcome[]>(
         (replyTo) => ({
           type: 'append',
@@ -149,6 +149,8 @@ export class OwnAppends {
         deadlineMs,
       ),
     );
+    const mayBeOff = isPromised && this.#deps.clock.isUncompared === true && this.#view.live.length > 1;
+    return mayBeOff ? appended.then(unlessRefusedByClock) : appended;
   }
 
   /** The store drops the samples that the deletions after this one remove. Undefined if it drops none. */
@@ -177,4 +179,13 @@ export class OwnAppends {
     if (isPromised) this.#view.requireReplicas(shard, this.#deps.minInSync);
     return outcome;
   }
+}
+
+/** A sender drops what is refused, so a clock that the other nodes are about to correct must not decide that. */
+function unlessRefusedByClock(outcomes: AppendOutcome[]): AppendOutcome[] {
+  if (outcomes.every(({ tooFarInFuture, tooOld }) => tooFarInFuture + tooOld === 0)) return outcomes;
+  throw new CodedError(
+    actorErrorCodes.unavailable,
+    "the owner has not compared its clock with the cluster's yet",
+  );
 }

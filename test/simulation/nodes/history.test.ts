@@ -87,3 +87,7 @@ test('a follower that leaves with all its data just before the report of a power
 test('scrapes that are deleted just before their target moves are not taken for missed ones', async () => {
   await passed(drawHistory(163062));
 });
+
+test('a node that starts with a wrong clock refuses no sample before it has compared it', async () => {
+  await passed(drawHistory(163133));
+});
