@@ -74,13 +74,7 @@ const heapFlags = (semiSpace) => [
   '--expose-gc',
 ];
 
-/** docs/design/runtime.md gives the reasons. */
-const compilerFlags = [
-  `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
-  '--invocation-count-for-turbofan=20000',
-];
-
-export const nodeFlags = [...heapFlags(semiSpaceMegabytes([])), ...compilerFlags];
+export const nodeFlags = heapFlags(semiSpaceMegabytes([]));
 
 /**
  * An exporter is mostly idle, so it trades speed for memory. The blackbox exporter keeps the optimizing compilers, which RE2
@@ -88,7 +82,7 @@ export const nodeFlags = [...heapFlags(semiSpaceMegabytes([])), ...compilerFlags
  */
 function flagsFor(words) {
   const [command = '', name] = words;
-  if (isNode(words)) return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words), ...compilerFlags];
+  if (isNode(words)) return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words)];
   if (command !== 'exporter' || name === 'kube-state') return heapFlags(4);
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
