@@ -4,8 +4,7 @@
  */
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server } from 'node:http';
-import { createServer as createTlsServer } from 'node:https';
+import type { IncomingMessage, Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { WebSocket, WebSocketServer } from 'ws';
@@ -19,6 +18,9 @@ import { connectMsMin, messageBytesMax } from './limits.ts';
 import type { ListenerDeps, ListenerOptions, WorkerListener } from './listener_types.ts';
 import { TlsFileWatch } from './tls_files.ts';
 import { peerNameCheck } from './tls_names.ts';
+
+const { createServer } = process.getBuiltinModule('node:http');
+const { createServer: createTlsServer } = process.getBuiltinModule('node:https');
 
 const refusalHeader = 'torchring-refusal';
 /** Of a close frame. */
