@@ -182,6 +182,26 @@ class RowTaker {
   }
 }
 
+test('series stay in rows after a change of epoch, and each sample keeps its own', () => {
+  const head = newHead();
+  const refs = Int32Array.of(head.ref(1, series(0)));
+  head.setId(refs[0] as number, 1);
+  for (const [timeMs, epoch] of [1, 2, 2, 5].entries()) {
+    head.setEpoch(epoch);
+    const row = {
+      refs,
+      series: Uint32Array.of(0),
+      times: Float64Array.of(timeMs),
+      values: Float64Array.of(7),
+    };
+    assert.equal(head.appendRow(1, row, 0, new Uint32Array(1), 0), 1);
+  }
+  assert.deepEqual(
+    Array.from(head.snapshots.loose([...refs]), ({ epoch, count }) => `${count} in ${epoch}`),
+    ['1 in 1', '2 in 2', '1 in 5'],
+  );
+});
+
 test('a row of samples is judged as each of them would be', () => {
   const step = fc.record({
     timeMs: fc.integer({ min: 0, max: 60 }),

@@ -201,8 +201,10 @@ export class HeadStore {
       const page = series.page(slot);
       const i = slot & pageMask;
       const id = page.id[i] as number;
-      const isPlain = id !== 0 && page.shard[i] === shard && page.epoch[i] === epoch && page.extras[i] === 0;
+      const isPlain =
+        id !== 0 && page.shard[i] === shard && ((page.extras[i] as number) & ~SeriesExtra.epochs) === 0;
       if (!isPlain || timeMs <= page.newestMs(i)) break;
+      if (page.epoch[i] !== epoch) this.#samples.changeEpoch(slot, timeMs, epoch);
       chunks.push(page, i, times, at, words, at * 2);
       ids[idsAt + at - from] = id;
     }

@@ -1,46 +1,48 @@
 /**
  * A number that changes now and then over the samples of one series: the epoch under which they were written, the time
- * since when they count. Ascending (from, value) pairs; a value holds until the next pair. Kept beside the few series
- * for which it does change.
+ * since when they count. Ascending (from, value) pairs; a value holds until the next pair. After a failover every series of
+ * a shard has one, so it must be small.
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 
+/** Up to this many pairs, the array has no spare capacity. */
+const exactPairsMax = 8;
+
 export class StepChunks {
-  #from = new Float64Array(2);
-  #values = new Float64Array(2);
-  #count = 0;
+  /** Times and values by turns. A typed array would take 200 bytes more. */
+  #pairs: number[] = [];
 
   /** Reads the output of `write`. Throws ByteFormatError. */
   static read(reader: ByteReader): StepChunks {
     const steps = new StepChunks();
     const count = reader.varint();
     if (count * 16 > reader.remaining) throw new ByteFormatError(`too few bytes for ${count} steps`);
-    if (count > 0) {
-      steps.#from = reader.floats(count);
-      steps.#values = reader.floats(count);
-    }
-    steps.#count = count;
+    steps.#pairs = new Array<number>(count * 2);
+    for (let i = 0; i < count; i++) steps.#pairs[i * 2] = reader.f64();
+    for (let i = 0; i < count; i++) steps.#pairs[i * 2 + 1] = reader.f64();
     return steps;
   }
 
   write(into: ByteWriter): void {
     into.varint(this.#count);
-    into.column(this.#from.subarray(0, this.#count));
-    into.column(this.#values.subarray(0, this.#count));
+    for (let i = 0; i < this.#count; i++) into.f64(this.#fromMs(i));
+    for (let i = 0; i < this.#count; i++) into.f64(this.#value(i));
   }
 
   /** The value at a time; 0 before the first pair. */
   at(timeMs: number): number {
-    const i = this.#lastAtOrBefore(timeMs);
-    return i < 0 ? 0 : (this.#values[i] as number);
+    return this.#value(this.#lastAtOrBefore(timeMs));
   }
 
   /** The value from `timeMs` on, up to the next pair after it. */
   set(timeMs: number, value: number): void {
     const i = this.#lastAtOrBefore(timeMs);
-    if ((i < 0 ? 0 : this.#values[i]) === value) return;
-    if (i >= 0 && this.#from[i] === timeMs) this.#values[i] = value;
-    else this.#insert(i + 1, timeMs, value);
+    if (this.#value(i) === value) return;
+    if (i >= 0 && this.#fromMs(i) === timeMs) this.#pairs[i * 2 + 1] = value;
+    else {
+      this.#pairs.splice(i * 2 + 2, 0, timeMs, value);
+      if (this.#count <= exactPairsMax) this.#pairs = this.#pairs.slice();
+    }
   }
 
   /** The value at `timeMs` alone. */
@@ -48,7 +50,7 @@ export class StepChunks {
     const before = this.at(timeMs);
     if (before === value) return;
     const i = this.#lastAtOrBefore(timeMs + 1);
-    const isBound = i >= 0 && this.#from[i] === timeMs + 1;
+    const isBound = i >= 0 && this.#fromMs(i) === timeMs + 1;
     this.set(timeMs, value);
     if (!isBound) this.set(timeMs + 1, before);
   }
@@ -58,8 +60,8 @@ export class StepChunks {
     if (count === 0) return;
     let i = this.#lastAtOrBefore(times[0] as number);
     for (let k = 0; k < count; k++) {
-      while (i + 1 < this.#count && (this.#from[i + 1] as number) <= (times[k] as number)) i++;
-      into[k] = i < 0 ? 0 : (this.#values[i] as number);
+      while (i + 1 < this.#count && this.#fromMs(i + 1) <= (times[k] as number)) i++;
+      into[k] = this.#value(i);
     }
   }
 
@@ -67,19 +69,14 @@ export class StepChunks {
   keepAt(times: Float64Array, count: number): void {
     const values = new Float64Array(count);
     this.fill(times, count, values);
-    this.#from = new Float64Array(2);
-    this.#values = new Float64Array(2);
-    this.#count = 0;
+    this.#pairs = [];
     for (let k = 0; k < count; k++) this.set(times[k] as number, values[k] as number);
   }
 
   /** Forgets what held before `timeMs` alone. */
   dropBefore(timeMs: number): void {
     const i = this.#lastAtOrBefore(timeMs);
-    if (i <= 0) return;
-    this.#from.copyWithin(0, i, this.#count);
-    this.#values.copyWithin(0, i, this.#count);
-    this.#count -= i;
+    if (i > 0) this.#pairs = this.#pairs.slice(i * 2);
   }
 
   /** Whether one value holds from `timeMs` on. */
@@ -87,32 +84,26 @@ export class StepChunks {
     return this.#count === 0 || this.#lastAtOrBefore(timeMs) === this.#count - 1;
   }
 
+  get #count(): number {
+    return this.#pairs.length >> 1;
+  }
+
+  #fromMs(i: number): number {
+    return this.#pairs[i * 2] as number;
+  }
+
+  #value(i: number): number {
+    return i < 0 ? 0 : (this.#pairs[i * 2 + 1] as number);
+  }
+
   #lastAtOrBefore(timeMs: number): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#from[middle] as number) <= timeMs) low = middle + 1;
+      if (this.#fromMs(middle) <= timeMs) low = middle + 1;
       else high = middle;
     }
     return low - 1;
   }
-
-  #insert(at: number, timeMs: number, value: number): void {
-    if (this.#count === this.#from.length) {
-      this.#from = grownDoubles(this.#from);
-      this.#values = grownDoubles(this.#values);
-    }
-    this.#from.copyWithin(at + 1, at, this.#count);
-    this.#values.copyWithin(at + 1, at, this.#count);
-    this.#from[at] = timeMs;
-    this.#values[at] = value;
-    this.#count++;
-  }
-}
-
-function grownDoubles(array: Float64Array): Float64Array<ArrayBuffer> {
-  const grown = new Float64Array(array.length * 2);
-  grown.set(array);
-  return grown;
 }

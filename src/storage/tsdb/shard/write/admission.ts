@@ -282,6 +282,8 @@ export class Admission {
     const { refs: series, timestamps: times, values } = batch;
     const timeMs = times[from] as number;
     if (timeMs < rules.floorMs || timeMs > rules.ceilingMs || timeMs < minValidMs) return from;
+    // After many calls that append nothing, V8 would compile `appendRow` without inlining, and keep that code.
+    if ((refs[series[from] as number] as number) < 0) return from;
     const at = this.#count;
     const to = this.#head.appendRow(shard, { refs, series, times, values }, from, this.#ids, at);
     this.#keepAll(batch, from, to);
