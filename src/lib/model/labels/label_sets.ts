@@ -61,6 +61,8 @@ export class LabelSetTable {
   /** By text; only there while sets are added. */
   #numbers: Map<string, number> | undefined;
   #textBytes = 0;
+  /** The numbers of the last set's texts. The next set mostly has the same, which saves looking them up. */
+  readonly #recent: number[] = [];
 
   /** `seed`: see ByteTable. */
   constructor(seed: number) {
@@ -92,14 +94,18 @@ export class LabelSetTable {
   #encode({ flat }: Labels, addsTexts: boolean): boolean {
     this.#numbers ??= new Map(this.#texts.map((text, number) => [text, number]));
     work.reset();
-    for (const text of flat) {
-      let number = this.#numbers.get(text);
+    const recent = this.#recent;
+    for (let i = 0; i < flat.length; i++) {
+      const text = flat[i] as string;
+      const isRecent = i < recent.length && this.#texts[recent[i] as number] === text;
+      let number = isRecent ? recent[i] : this.#numbers.get(text);
       if (number === undefined) {
         if (!addsTexts) return false;
         number = this.#texts.push(text) - 1;
         this.#numbers.set(text, number);
         this.#textBytes += textOverheadBytes + text.length;
       }
+      recent[i] = number;
       work.varint(number);
     }
     return true;

@@ -177,8 +177,9 @@ export function writeTimes(into: ByteWriter, times: Float64Array, count: number)
   const first = times[0] as number;
   let isEqual = true;
   let isNear = true;
-  for (let i = 0; i < count; i++) {
-    const time = times[i] as number;
+  for (let i = 0, time = Number.NaN; i < count; i++) {
+    if (times[i] === time) continue;
+    time = times[i] as number;
     if (time !== first) isEqual = false;
     if (!(Number.isInteger(time) && time <= deltaTimeMax && time >= -deltaTimeMax)) isNear = false;
   }
@@ -203,7 +204,8 @@ function writeTimeDeltas(into: ByteWriter, times: Float64Array, count: number): 
   let previous = 0;
   for (let i = 0; i < count; i++) {
     const time = times[i] as number;
-    at = putVarsint(bytes, at, time - previous);
+    if (time === previous) bytes[at++] = 0;
+    else at = putVarsint(bytes, at, time - previous);
     previous = time;
   }
   into.truncate(at);
@@ -214,16 +216,25 @@ export function readTimes(reader: ColumnReader, out: Float64Array, count: number
   const kind = reader.u8();
   if (kind === timesEqual) {
     out.fill(reader.f64(), 0, count);
-  } else if (kind === timesAsDeltas) {
-    let time = 0;
-    for (let i = 0; i < count; i++) {
-      // Adjacent samples often come from one scrape.
-      if (reader.bytes[reader.at] === 0) reader.at++;
-      else time += reader.varsint();
-      out[i] = time;
-    }
-  } else if (kind === timesAsTheyAre) reader.floats(out, count);
+  } else if (kind === timesAsDeltas) readTimeDeltas(reader, out, count);
+  else if (kind === timesAsTheyAre) reader.floats(out, count);
   else throw new ByteFormatError(`kind ${kind} of times is not known`);
+}
+
+function readTimeDeltas(reader: ColumnReader, out: Float64Array, count: number): void {
+  const { bytes } = reader;
+  let { at } = reader;
+  for (let i = 0, time = 0; i < count; i++) {
+    // Adjacent samples often come from one scrape.
+    if (bytes[at] === 0) at++;
+    else {
+      reader.at = at;
+      time += reader.varsint();
+      at = reader.at;
+    }
+    out[i] = time;
+  }
+  reader.at = at;
 }
 
 /** Writes an integer from 0 to 2^53 - 1 at `at`, where there must be room, and returns the place after it. */

@@ -19,15 +19,20 @@ export function writeDefinitions(into: ByteWriter, series: readonly NewSeries[])
   const numbers = new Map<string, number>();
   /** Offsets of the texts of all series, in order: looking one up is most of the work. */
   const numbered: number[] = [];
+  let last: readonly string[] = [];
   for (const { labels } of series) {
-    for (const text of labels.flat) {
-      let number = numbers.get(text);
+    const { flat } = labels;
+    for (let i = 0; i < flat.length; i++) {
+      const text = flat[i] as string;
+      const isAsLast = i < last.length && last[i] === text;
+      let number = isAsLast ? numbered[numbered.length - last.length] : numbers.get(text);
       if (number === undefined) {
         number = numbers.size;
         numbers.set(text, number);
       }
       numbered.push(number);
     }
+    last = flat;
   }
   into.varint(numbers.size);
   for (const text of numbers.keys()) into.text(text);

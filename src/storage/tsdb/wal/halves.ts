@@ -6,7 +6,7 @@
  * | which have a low half: a bit each | high halves: u32 each | the low halves that are there: u32 each |
  * ```
  */
-import { type ByteWriter, u32At } from '../../../lib/base/index.ts';
+import type { ByteWriter } from '../../../lib/base/index.ts';
 import type { ColumnReader } from './columns.ts';
 
 /** Fewer values are not worth it. */
@@ -16,9 +16,12 @@ const lowShareMax = 0.7;
 
 /** Where both columns are put together, aligned; what it holds means nothing between calls. */
 let work = new Uint32Array(2048);
+let workBytes = new Uint8Array(work.buffer);
 
 function workOf(length: number): Uint32Array<ArrayBuffer> {
-  if (work.length < length) work = new Uint32Array(length * 2);
+  if (work.length >= length) return work;
+  work = new Uint32Array(length * 2);
+  workBytes = new Uint8Array(work.buffer);
   return work;
 }
 
@@ -46,7 +49,7 @@ export function writeHalves(into: ByteWriter, values: Float64Array, count: numbe
     const bit = at + (i >>> 3);
     bytes[bit] = (bytes[bit] as number) | (1 << (i & 7));
   }
-  bytes.set(new Uint8Array(halves.buffer, 0, next * 4), at + bitBytes);
+  bytes.set(workBytes.subarray(0, next * 4), at + bitBytes);
   return true;
 }
 
@@ -55,9 +58,15 @@ export function readHalves(reader: ColumnReader, words: Uint32Array, count: numb
   const bitsAt = reader.take((count + 7) >>> 3);
   const highAt = reader.take(count * 4);
   const { bytes } = reader;
+  const halves = workOf(count * 2);
+  // The number of low halves is known only at the end.
+  workBytes.set(bytes.subarray(highAt, highAt + count * 8));
+  let next = count;
   for (let i = 0; i < count; i++) {
-    const hasLow = (((bytes[bitsAt + (i >>> 3)] as number) >>> (i & 7)) & 1) === 1;
-    words[i * 2] = hasLow ? u32At(bytes, reader.take(4)) : 0;
-    words[i * 2 + 1] = u32At(bytes, highAt + i * 4);
+    const hasLow = ((bytes[bitsAt + (i >>> 3)] as number) >>> (i & 7)) & 1;
+    words[i * 2] = (halves[next] as number) & -hasLow;
+    words[i * 2 + 1] = halves[i] as number;
+    next += hasLow;
   }
+  reader.take((next - count) * 4);
 }
