@@ -4,7 +4,7 @@
  */
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
-import { ByteBudget, Gate } from '../../lib/base/index.ts';
+import { ByteBudget, Gate, noteStreamed } from '../../lib/base/index.ts';
 import type { TakeChunk } from '../../lib/http/index.ts';
 import { ScrapeError } from './errors.ts';
 import { Gunzip } from './gunzip.ts';
@@ -133,6 +133,8 @@ export class ReceivedBody {
         this.#grow(end <= this.#announced ? this.#announced : end * 2);
       this.#memory.set(chunk, this.length);
       if (this.#lastChunk.buffer !== chunk.buffer) detach(this.#lastChunk);
+      // The socket's own buffers cannot be detached.
+      if (end > bytesAtOnceMax) noteStreamed(chunk.length);
     }
     this.#lastChunk = chunk;
     this.length = end;
