@@ -222,9 +222,9 @@ export class DiskReporter {
   #recordPowerLoss(node: GroupNode): Promise<void> {
     const current = node.state.table?.shards ?? [];
     // The report may have arrived here as part of a snapshot.
-    const shards = node.tableAtPowerReport?.shards ?? current;
+    const shards = node.disks.tableAtPowerReport?.shards ?? current;
     const lost = shardsLostWithPower(shards, current, this.#nodeId).filter(
-      (shard) => !node.leftWithData.has(shard),
+      (shard) => !node.disks.leftWithData.has(shard),
     );
     return this.#recordPowerGap(node, lost, shards.length);
   }

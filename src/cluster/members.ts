@@ -45,7 +45,7 @@ export class Members {
 
   /** A number that changes when the node loses its disk, no later than the shard table reflects the loss. */
   diskOf(nodeId: string): number {
-    return this.#node.diskOf(nodeId);
+    return this.#node.disks.diskOf(nodeId);
   }
 
   /** Whether a member may have data that the table does not list. */

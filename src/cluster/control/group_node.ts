@@ -32,6 +32,7 @@ import type {
 import { AnnouncedVersions, clusterVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
+import { DiskReports, lostDisk } from './disk_reports.ts';
 import { LogGuard } from './log_guard.ts';
 import { maintenanceKey } from './maintenance.ts';
 import { Replacements } from './replacements.ts';
@@ -148,6 +149,7 @@ export class GroupNode {
   readonly selfId: string;
   readonly hadTableAtStart: boolean;
   readonly guard: LogGuard;
+  readonly disks: DiskReports;
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
   readonly #random: Random;
@@ -173,13 +175,6 @@ export class GroupNode {
   #copiesReadAt: LogPosition | undefined;
   #bytesSinceSnapshot = 0;
   #leaderlessTicks = 0;
-  #hasToldOfDisk = false;
-  /** Shards whose in-sync set another node has left with all its data, since this one has caught up. */
-  readonly leftWithData: Set<number> = new Set();
-  #tableAtPowerReport: ControlState['table'];
-  /** The log index at which each node last reported a lost disk or power. A snapshot does not carry these. */
-  readonly #disks = new Map<string, number>();
-  #disksKnownFrom = 0;
   /** Nodes that asked to give up their vote: until which tick, and for which process start. */
   readonly #resigning = new Map<string, { untilTick: number; startedAtMs: number | undefined }>();
 
@@ -191,6 +186,7 @@ export class GroupNode {
     this.#settings = settings;
     this.#stored = stored.raft;
     this.#random = random;
+    this.disks = new DiskReports(settings.nodeId);
     const { version, hasTable } = summaryOf(stored.raft, settings.decode ?? decodeCommand);
     this.#versionAtStart = version;
     this.hadTableAtStart = hasTable;
@@ -229,15 +225,7 @@ export class GroupNode {
   }
   /** Whether this node's new disk has been reported to the group, or is as old as the group. */
   get hasToldOfDisk(): boolean {
-    return this.#hasToldOfDisk || (this.#bootstrap.group?.voters.length ?? 0) > 0;
-  }
-  /** The table to which this node's first report of a power failure since its start was applied. */
-  get tableAtPowerReport(): ControlState['table'] {
-    return this.#tableAtPowerReport;
-  }
-  /** A number that changes with the first table that no longer relies on the node's previous disk. */
-  diskOf(nodeId: string): number {
-    return Math.max(this.#disksKnownFrom, this.#disks.get(nodeId) ?? 0);
+    return this.disks.hasToldOfDisk || (this.#bootstrap.group?.voters.length ?? 0) > 0;
   }
   /** The cluster version. After a restart it is known from the log, without a leader. */
   get version(): number {
@@ -394,7 +382,7 @@ export class GroupNode {
       const { snapshot } = effect;
       this.state.restore(snapshot.state);
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
-      this.#disksKnownFrom = snapshot.lastIndex;
+      this.disks.knownFrom = snapshot.lastIndex;
       this.#replacements.observe(this.state.table);
       if (this.isCurrent) this.guard.caughtUp(this.state);
       // Deletions come first, because the table makes other nodes read from this one.
@@ -422,16 +410,11 @@ export class GroupNode {
     this.#bytesSinceSnapshot += command.length;
     if (command.length === 0) return;
     const decoded = (this.#settings.decode ?? decodeCommand)(command);
-    if (decoded.kind === 'diskLost' && decoded.version === this.state.table?.version)
-      this.#noteDisk(decoded.nodeId, index);
-    if (decoded.kind === 'powerLost' || decoded.kind === 'shardsDamaged')
-      this.#disks.set(decoded.nodeId, index);
-    if (decoded.kind === 'powerLost' && decoded.nodeId === this.#settings.nodeId && this.#isNews(index))
-      this.#tableAtPowerReport ??= this.state.table;
-    if (decoded.kind === 'holderFound' && decoded.nodeId !== this.#settings.nodeId && this.#isNews(index))
-      for (const shard of decoded.shards)
-        if (this.state.table?.shards[shard]?.inSync.includes(decoded.nodeId)) this.leftWithData.add(shard);
+    const before = this.state.table;
+    const lost = lostDisk(decoded, before);
+    if (lost !== undefined) this.#replacements.forget(lost);
     for (const change of this.state.apply(decoded)) changes.add(change);
+    this.disks.observe(decoded, { index, isNews: this.#isNews(index), before, after: this.state.table });
     this.#replacements.observe(this.state.table, decoded.kind === 'setTable' ? decoded.members : undefined);
     // A transfer from an older term was meant for another leader.
     if (decoded.kind === 'transfer' && term === this.term) this.transfer(decoded.nodeId);
@@ -448,14 +431,6 @@ export class GroupNode {
 
   #startOf(nodeId: string): number | undefined {
     return this.#peers.find(({ id }) => id === nodeId)?.startedAtMs;
-  }
-
-  #noteDisk(nodeId: string, index: number): void {
-    this.#disks.set(nodeId, index);
-    this.#replacements.forget(nodeId);
-    // The log may contain the report of an earlier disk of this node. Only entries after catching up refer to the
-    // current disk.
-    if (nodeId === this.#settings.nodeId && this.#isNews(index)) this.#hasToldOfDisk = true;
   }
 
   #startRaft(group: Group): void {
