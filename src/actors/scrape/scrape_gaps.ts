@@ -11,11 +11,10 @@ import {
   type KnownGap,
   Labels,
   matchersCovering,
-  matchesAll,
-  metricNameLabel,
   missedBetween,
 } from '../../lib/model/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
+import { afterDeletions } from './deleted_scrapes.ts';
 
 /** Time for the scrapes that were in flight, and for the nodes that are starting. */
 const settleMs = 10_000;
@@ -167,7 +166,7 @@ export class ScrapeGaps {
       if (!this.#isSettled(shard)) return false;
       const lastMs = await this.#previousMs(suspect.writer, suspect.timestampMs);
       if (lastMs === undefined) continue;
-      const knownMs = this.#afterDeletions(lastMs, suspect.writer);
+      const knownMs = afterDeletions(lastMs, suspect.writer, this.#deps.view.deletions.after(0));
       // A deleted target says nothing about the others.
       if (knownMs === lastMs) found.set(shard, (found.get(shard) ?? 0) + 1);
       const range = await this.#missedSince(lastMs, knownMs, suspect);
@@ -181,25 +180,6 @@ export class ScrapeGaps {
       });
     }
     return true;
-  }
-
-  /** The end of the deletions of the whole target that follow its scrape at `lastMs`. Those scrapes are not missing. */
-  #afterDeletions(lastMs: number, writer: TargetWriter): number {
-    const heartbeat = heartbeatOf(writer);
-    const isTargetLabel = (name: string): boolean => name !== metricNameLabel && heartbeat.get(name) !== '';
-    // Series with other labels than the target's may have been kept.
-    if (writer.isShared) return lastMs;
-    return this.#deps.view.deletions
-      .after(0)
-      .filter(
-        ({ matchers }) =>
-          matchers.every(({ name }) => isTargetLabel(name)) && matchesAll(matchers, heartbeat),
-      )
-      .sort((a, b) => a.fromMs - b.fromMs)
-      .reduce(
-        (endMs, { fromMs, toMs }) => (fromMs <= endMs + writer.intervalMs ? Math.max(endMs, toMs) : endMs),
-        lastMs,
-      );
   }
 
   async #missedSince(lastMs: number, knownMs: number, suspect: Suspect): Promise<Range | undefined> {
