@@ -14,6 +14,7 @@ export class LocalWorkers {
   #refs: (ActorRef<WorkerMessage> | undefined)[];
   readonly #openPorts: OpenPorts;
   #turn = 0;
+  #clock: WorkerMessage | undefined;
   /** Called once, before any worker has a table. It may set the layout's `storeOf`. */
   onFirstTable: ((table: ShardTable) => void) | undefined;
 
@@ -43,6 +44,13 @@ export class LocalWorkers {
   /** A worker has started or restarted, or is down. */
   set(index: number, ref: ActorRef<WorkerMessage> | undefined): void {
     this.#refs[index] = ref;
+    if (this.#clock !== undefined) ref?.tell(this.#clock);
+  }
+
+  /** Workers that start later get it too. */
+  tellClock(clock: Extract<WorkerMessage, { type: 'clock' }>): void {
+    this.#clock = clock;
+    for (const worker of this.running) worker.tell(clock);
   }
 
   /** Throws `shard_unavailable` while the worker restarts. */

@@ -23,10 +23,8 @@ export function wireMonitors(context: ClusterContext): void {
     ...context,
     peers: () => peers().slice(0, clockPeersMax),
     read: (nodeId) => calls.node(nodeId, clockCall, undefined),
-    onMeasured: (confirmedUpToMs) => {
-      const { clusterOriginMs } = clock;
-      for (const worker of workers.running) worker.tell({ type: 'clock', clusterOriginMs, confirmedUpToMs });
-    },
+    onMeasured: (confirmedUpToMs) =>
+      workers.tellClock({ type: 'clock', clusterOriginMs: clock.clusterOriginMs, confirmedUpToMs }),
   });
   calls.handle(clockCall, () => clocks.reading());
   const retention = new RetentionMonitor({

@@ -62,6 +62,12 @@ export class OwnAppends {
     own: OwnAppend,
     deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
+    const appended = this.#append(hosted, own, deadlineMs);
+    const mayBeOff = this.#deps.clock.isUncompared === true && this.#view.live.length > 1;
+    return mayBeOff && own.isPromised === true ? appended.then(unlessRefusedByClock) : appended;
+  }
+
+  #append(hosted: HostedShard, own: OwnAppend, deadlineMs: number): Promise<AppendOutcome> {
     const { store } = hosted;
     assert(this.#view.owns(store.shard), 'ingest invariant violated: only the owner appends to a shard');
     if (own.isPromised === true && own.hasSenders !== true && !hasDeltas(own.batch))
@@ -126,7 +132,7 @@ export class OwnAppends {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
     // A sample that fills a gap of another sender is merged too.
     const isLate = own.isLate === true || own.hasSenders === true;
-    const appended = this.withReplicas(store.shard, isPromised, () =>
+    return this.withReplicas(store.shard, isPromised, () =>
       actor.ask<AppendOutcome[]>(
         (replyTo) => ({
           type: 'append',
@@ -149,8 +155,6 @@ export class OwnAppends {
         deadlineMs,
       ),
     );
-    const mayBeOff = isPromised && this.#deps.clock.isUncompared === true && this.#view.live.length > 1;
-    return mayBeOff ? appended.then(unlessRefusedByClock) : appended;
   }
 
   /** The store drops the samples that the deletions after this one remove. Undefined if it drops none. */
@@ -182,8 +186,8 @@ export class OwnAppends {
 }
 
 /** A sender drops what is refused, so a clock that the other nodes are about to correct must not decide that. */
-function unlessRefusedByClock(outcomes: AppendOutcome[]): AppendOutcome[] {
-  if (outcomes.every(({ tooFarInFuture, tooOld }) => tooFarInFuture + tooOld === 0)) return outcomes;
+function unlessRefusedByClock(outcome: AppendOutcome): AppendOutcome {
+  if (outcome.tooFarInFuture + outcome.tooOld === 0) return outcome;
   throw new CodedError(
     actorErrorCodes.unavailable,
     "the owner has not compared its clock with the cluster's yet",

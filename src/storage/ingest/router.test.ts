@@ -290,6 +290,26 @@ test('a write that waits for its round is stored under the epoch that holds then
   await waiting;
 });
 
+test('a write that an uncompared clock refuses is retried, without the others of its round', async () => {
+  const world = new World();
+  world.owners(() => 'a', 1, shards, ['b']);
+  Object.assign(world.scheduler.clock, { isUncompared: true });
+  const both = Promise.all(
+    ['i', 'j'].map((name) => world.router.write(0, batchOf(name), { isPromised: true })),
+  );
+  const refused = { ...appended(0), tooFarInFuture: 1 };
+  (await world.rounds())[0]?.replyTo.ok([appended(1), refused]);
+  Object.assign(world.scheduler.clock, { isUncompared: false });
+  await world.scheduler.runFor(300);
+  const retries = await world.appends();
+  assert.deepEqual(
+    retries.map(({ batch }) => batch.series.at(0)?.get('instance')),
+    ['j'],
+  );
+  retries[0]?.replyTo.ok(refused);
+  assert.deepEqual(await both, [appended(1), refused]);
+});
+
 test('nothing is appended to a shard that moves away while it is being opened', async () => {
   const world = new World();
   world.owners(() => 'a');

@@ -86,14 +86,15 @@ export class ShardWriter {
    */
   confirmRefusals(outcomes: readonly AppendOutcome[]): Promise<void> | undefined {
     if (outcomes.every(({ verdicts }) => verdicts === undefined)) return undefined;
-    return this.replicate?.(recordOf(this.#deps.payload, noSamples), {});
+    return this.#awaitFollowers();
   }
 
   async barrier(): Promise<void> {
-    await Promise.all([
-      this.#deps.log.settled(),
-      this.replicate?.(recordOf(this.#deps.payload, noSamples), {}),
-    ]);
+    await Promise.all([this.#deps.log.settled(), this.#awaitFollowers()]);
+  }
+
+  #awaitFollowers(): Promise<void> | undefined {
+    return this.replicate?.(recordOf(this.#deps.payload, noSamples), {});
   }
 
   /**
