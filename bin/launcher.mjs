@@ -74,7 +74,14 @@ const heapFlags = (semiSpace) => [
   '--expose-gc',
 ];
 
-export const nodeFlags = heapFlags(semiSpaceMegabytes([]));
+/** Limits V8's background work. docs/design/runtime.md gives the reasons. */
+const backgroundFlags = [
+  `--v8-pool-size=${Math.max(1, Math.min(4, availableParallelism() - 1))}`,
+  '--invocation-count-for-turbofan=20000',
+  '--no-memory-reducer',
+];
+
+export const nodeFlags = [...heapFlags(semiSpaceMegabytes([])), ...backgroundFlags];
 
 /**
  * An exporter is mostly idle, so it trades speed for memory. The blackbox exporter keeps the optimizing compilers, which RE2
@@ -82,7 +89,8 @@ export const nodeFlags = heapFlags(semiSpaceMegabytes([]));
  */
 function flagsFor(words) {
   const [command = '', name] = words;
-  if (isNode(words)) return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words)];
+  if (isNode(words))
+    return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words), ...backgroundFlags];
   if (command !== 'exporter' || name === 'kube-state') return heapFlags(4);
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
