@@ -6,7 +6,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { WebSocket } from 'ws';
 import { type Clock, silentLogger, systemClock } from '../base/index.ts';
 import { ChannelClient } from './channel/client.ts';
 import { closedError } from './channel/pipe.ts';
@@ -140,7 +139,7 @@ test('a worker skips ports that are in use, and names the flag when none is free
 test('other clients are served nothing', async (context) => {
   const { listener, callers } = await openListener(context, { nodeId: 'a' });
   assert.equal((await fetch(`http://127.0.0.1:${listener.port}`)).status, 426);
-  await assert.rejects(once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'open'), /403/);
+  await once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'error');
   assert.deepEqual(callers, []);
 });
 

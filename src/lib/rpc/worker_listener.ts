@@ -1,32 +1,29 @@
 /**
- * A worker's own listener, and its connections to those of other nodes. Each is a WebSocket with one packet of the channel
- * in each message. It has no keepalive: the channel pings only while requests are pending.
+ * A worker's own listener, and its connections to those of other nodes. Each begins as an HTTP request, which is upgraded to
+ * the channel. It has no keepalive: the channel pings only while requests are pending.
  */
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
 import type { IncomingMessage, Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { WebSocket, WebSocketServer } from 'ws';
 import { errorText, serverNameOf } from '../base/index.ts';
 import { formatHostPort, type HostPort } from './address.ts';
-import { closedError, type Pipe, TransportPipe } from './channel/pipe.ts';
+import { closedError, type Pipe } from './channel/pipe.ts';
+import { socketPipe } from './channel/socket_pipe.ts';
 import { TransportError, transportErrorCodes } from './errors.ts';
 import { Gate } from './gate.ts';
 import { clusterIdHeader, clusterIdMismatch, fromHeader, identityHeaders } from './identity.ts';
-import { connectMsMin, messageBytesMax } from './limits.ts';
+import { connectMsMin } from './limits.ts';
 import type { ListenerDeps, ListenerOptions, WorkerListener } from './listener_types.ts';
 import { TlsFileWatch } from './tls_files.ts';
 import { peerNameCheck } from './tls_names.ts';
 
-const { createServer } = process.getBuiltinModule('node:http');
+const { createServer, request: httpRequest } = process.getBuiltinModule('node:http');
 const { createServer: createTlsServer } = process.getBuiltinModule('node:https');
 
-const refusalHeader = 'torchring-refusal';
-/** Of a close frame. */
-const reasonBytesMax = 123;
-const goingAway = 1001;
-const socketOptions = { maxPayload: messageBytesMax, perMessageDeflate: false, closeTimeout: 1_000 };
+const protocol = 'torchring-channel';
+const upgraded = `HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: ${protocol}\r\n\r\n`;
 
 /** By address. Undefined stands for all of them. */
 type Servers = ReadonlyMap<string | undefined, Server>;
@@ -80,37 +77,31 @@ function tlsServer(watch: TlsFileWatch): Server {
 }
 
 function acceptStreams(server: Server, gate: Gate, { clusterId, onCaller }: ListenerDeps): void {
-  const verifyClient: WebSocket.VerifyClientCallbackAsync = ({ req: request }, respond) => {
-    const { remoteAddress = '', remotePort = 0 } = request.socket;
-    const refusal =
-      gate.refusalOf(`${remoteAddress}:${remotePort}`, (name) => headerOf(request, name)) ??
-      clusterIdMismatch(clusterId(), headerOf(request, clusterIdHeader));
-    if (refusal === undefined) respond(true);
-    else respond(false, 403, undefined, { [refusalHeader]: refusal });
-  };
-  const upgrades = new WebSocketServer({
-    ...socketOptions,
-    verifyClient,
-    noServer: true,
-    clientTracking: false,
-  });
   gate.logTlsFailures(server);
   server.on('request', (_, response) =>
-    response.writeHead(426, { upgrade: 'websocket', connection: 'upgrade, close' }).end(),
+    response.writeHead(426, { upgrade: protocol, connection: 'upgrade, close' }).end(),
   );
-  server.on('upgrade', (request, connection, head) =>
-    upgrades.handleUpgrade(request, connection, head, (socket) => {
-      const caller = headerOf(request, fromHeader);
-      const pipe = socketPipe(socket, caller);
-      try {
-        onCaller(caller, pipe);
-        // An empty packet tells the caller that the stream is accepted.
-        pipe.send(new Uint8Array());
-      } catch (error) {
-        pipe.close(closedError(errorText(error)));
-      }
-    }),
-  );
+  server.on('upgrade', (request, connection) => {
+    const { remoteAddress = '', remotePort = 0 } = request.socket;
+    const caller = headerOf(request, fromHeader);
+    if (headerOf(request, 'upgrade') !== protocol) return void connection.destroy();
+    const pipe = socketPipe(connection, caller);
+    // A refusal must leave in the same write, because the connection does not wait for a second one.
+    connection.cork();
+    connection.write(upgraded);
+    try {
+      const refusal =
+        gate.refusalOf(`${remoteAddress}:${remotePort}`, (name) => headerOf(request, name)) ??
+        clusterIdMismatch(clusterId(), headerOf(request, clusterIdHeader));
+      if (refusal !== undefined) throw closedError(refusal);
+      onCaller(caller, pipe);
+      // An empty packet tells the caller that the stream is accepted.
+      pipe.send(new Uint8Array());
+    } catch (error) {
+      pipe.close(closedError(errorText(error)));
+    }
+    connection.uncork();
+  });
 }
 
 const headerOf = ({ headers }: IncomingMessage, name: string): string => String(headers[name] ?? '');
@@ -147,14 +138,14 @@ async function listenOnFirstFree(servers: Servers, { ports = [] }: ListenerOptio
   throw new TransportError(transportErrorCodes.listen, message);
 }
 
-function dial(
+async function dial(
   target: HostPort,
   watch: TlsFileWatch | undefined,
   { identity, tls }: ListenerOptions,
   { clock, clusterId }: ListenerDeps,
 ): Promise<Pipe> {
   const address = formatHostPort(target);
-  const connection = (): Socket =>
+  const connection =
     tls === undefined
       ? connect(target)
       : connectTls({
@@ -163,45 +154,26 @@ function dial(
           servername: serverNameOf(tls.serverName ?? target.host),
           checkServerIdentity: peerNameCheck(tls),
         });
-  return new Promise((resolve, reject) => {
-    // A URL cannot have the zone of an IPv6 address.
-    const socket = new WebSocket(`ws://${address.replace(/%[^\]]*/, '')}`, {
-      ...socketOptions,
-      headers: identityHeaders(identity, clusterId()),
-      createConnection: connection,
-      // Masks protect caching proxies from scripts in browsers. A mask of zeros saves a pass over the bytes at each end.
-      generateMask: () => undefined,
-    });
-    const pipe = socketPipe(socket, address);
-    const fail = (reason: string): void => pipe.lost(closedError(`stream with ${address}: ${reason}`));
-    const timer = clock.after(connectMsMin, () => fail('connection timed out'));
-    socket.on('unexpected-response', (_, response) =>
-      fail(headerOf(response, refusalHeader) || `HTTP status ${response.statusCode}`),
-    );
-    pipe.listen(
-      () => {
-        timer.cancel();
-        resolve(pipe);
-      },
-      (error) => {
-        timer.cancel();
-        reject(error);
-      },
-    );
-  });
-}
-
-function socketPipe(socket: WebSocket, peer: string): TransportPipe {
-  const pipe = new TransportPipe({
-    send: (packet) => socket.send(packet),
-    close: ({ message }) => {
-      const { read } = new TextEncoder().encodeInto(message, new Uint8Array(reasonBytesMax));
-      socket.close(goingAway, message.slice(0, read));
-    },
-  });
-  const lose = (reason: string): void => pipe.lost(closedError(`stream with ${peer}: ${reason}`));
-  socket.on('message', (packet: Buffer) => pipe.received(packet));
-  socket.on('error', (error) => lose(errorText(error)));
-  socket.on('close', (_, reason) => lose(reason.toString() || 'the peer closed the connection'));
-  return pipe;
+  const { promise, resolve, reject } = Promise.withResolvers<Pipe>();
+  const fail = (reason: string): void => {
+    reject(closedError(`stream with ${address}: ${reason}`));
+    connection.destroy();
+  };
+  const timer = clock.after(connectMsMin, () => fail('connection timed out'));
+  const headers = {
+    ...identityHeaders(identity, clusterId()),
+    host: address,
+    connection: 'upgrade',
+    upgrade: protocol,
+  };
+  httpRequest({ headers, createConnection: () => connection.setNoDelay() })
+    .on('error', (error) => fail(errorText(error)))
+    .on('response', ({ statusCode }) => fail(`HTTP status ${statusCode}`))
+    .on('upgrade', (_, socket, head) => {
+      socket.unshift(head);
+      const pipe = socketPipe(socket, address);
+      pipe.listen(() => resolve(pipe), reject);
+    })
+    .end();
+  return promise.finally(() => timer.cancel());
 }

@@ -111,8 +111,8 @@ export function decodeRequest(
     isReplaceable: (bits & flags.replaceable) !== 0,
     hasQuorum: (bits & flags.quorum) !== 0,
     isProvisional: (bits & flags.provisional) !== 0,
-    ...((bits & flags.deletion) !== 0 && { lastDeletion: reader.varint() }),
-    ...((bits & flags.splits) !== 0 && { splits: reader.varint() }),
+    lastDeletion: (bits & flags.deletion) === 0 ? 0 : reader.varint(),
+    splits: (bits & flags.splits) === 0 ? 0 : reader.varint(),
     wantsZstd: (bits & flags.zstd) !== 0,
   };
 }
