@@ -62,3 +62,12 @@ test('a packet that is too large or cut off closes the pipe, and is not delivere
     assert.deepEqual(end.packets, []);
   }
 });
+
+test('a refused caller cannot make the pipe allocate a packet', (context) => {
+  const { pipe, socket } = open();
+  const start = Uint8Array.of(0, 0, 0, 4, 7);
+  pipe.close(closedError('refused'));
+  const allocate = context.mock.method(Buffer, 'allocUnsafe');
+  socket.emit('data', start);
+  assert.equal(allocate.mock.callCount(), 0);
+});

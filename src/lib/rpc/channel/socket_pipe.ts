@@ -10,11 +10,12 @@ const reasonFlag = 2 ** 31;
 /** Up to this size, copying a packet behind its header costs less than a second write. */
 const copiedBytesMax = 32 << 10;
 
-/** Reading begins after the current task, so the caller has time to listen. */
+/** Reading begins after the current task, so the caller has time to listen. Closing drops what the system has not taken yet. */
 export function socketPipe(socket: Duplex, peer: string): TransportPipe {
   const pipe = new TransportPipe({
     send: (packet) => write(socket, packet.length, packet),
     close: ({ message }) => {
+      socket.removeAllListeners('data');
       const reason = Buffer.from(message);
       if (socket.writable) write(socket, reasonFlag + reason.length, reason);
       // Waiting for the write would keep the connection to a peer that has stopped reading.
