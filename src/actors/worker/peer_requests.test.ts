@@ -50,7 +50,9 @@ test('what an owner stores without a quorum does not count for a sender that has
 
 test('the parts of a write for one node are one request, and each has its own outcome from its worker', async () => {
   const view = { isAt: () => true, awaitSplits: async () => undefined, self: 'a', isProvisional: false };
-  const append = async ({ shard, batch }: ShardBatch) => {
+  const known = new Set<unknown>();
+  const append = async ({ shard, batch }: ShardBatch, request?: { lastDeletion?: number }) => {
+    known.add(request?.lastDeletion);
     if (shard === 2) throw new CodedError('not_owner', 'moved');
     return { ...emptyOutcome(), appended: shard, verdicts: batch };
   };
@@ -70,7 +72,7 @@ test('the parts of a write for one node are one request, and each has its own ou
   const client = { request };
   const write = (format: string) => {
     const peers = new PeerChannel(
-      { format, hasQuorum: true } as never,
+      { format, hasQuorum: true, deletions: { last: 3 } } as never,
       { to: () => client } as never,
       noTracer,
     );
@@ -85,6 +87,7 @@ test('the parts of a write for one node are one request, and each has its own ou
   };
   for (const format of ['0.6', '0.5']) assert.deepEqual(await write(format), ['1 1,7', 'not_owner', '4 4,7']);
   assert.deepEqual(kinds, ['appends', 'append', 'append', 'append']);
+  assert.deepEqual([...known], [3, undefined], 'release 0.5.0 does not send its last deletion');
   view.isProvisional = true;
   assert.deepEqual(await write('0.6'), Array(3).fill('shard_unavailable'));
 });

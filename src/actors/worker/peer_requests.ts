@@ -99,10 +99,10 @@ export class PeerRequests {
     }
   }
 
-  async #append({ payload }: ChannelRequest): Promise<Uint8Array> {
+  async #append(request: ChannelRequest): Promise<Uint8Array> {
     const { hosted, received } = this.#parts;
-    const appends = decodeShardBatches(payload).map((one) =>
-      hosted.isMine(one.shard) ? received.append(one, payload) : undefined,
+    const appends = decodeShardBatches(request.payload).map((one) =>
+      hosted.isMine(one.shard) ? received.append(one, request) : undefined,
     );
     return encodeAppendResults(await Promise.allSettled(appends));
   }

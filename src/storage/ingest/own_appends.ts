@@ -2,7 +2,13 @@
 import { assert, type Clock, CodedError } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import { actorErrorCodes, type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
-import { type AppendOptions, type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
+import {
+  type AppendOptions,
+  type AppendOutcome,
+  hasDeltas,
+  isAnyInRanges,
+  splitError,
+} from '../tsdb/index.ts';
 import type { EarlierTotals } from './earlier_totals.ts';
 import type { RouteOptions } from './route_options.ts';
 import type { Senders } from './senders/senders.ts';
@@ -24,6 +30,8 @@ interface OwnAppend
   readonly epoch: number;
   readonly bypassOutOfOrder: boolean;
   readonly isRepeated: boolean;
+  /** The last deletion that the routing node knew when it made this attempt. */
+  readonly routedAtDeletion: number;
 }
 
 type HostedShard = Awaited<ReturnType<HostedShards['host']>>;
@@ -57,11 +65,13 @@ export class OwnAppends {
     this.#rounds = new WriteRounds(deps.clock, (writes) => this.#appendGathered(writes));
   }
 
+  /** May throw. */
   append(
     hosted: HostedShard,
     own: OwnAppend,
     deadlineMs: number = attemptDeadlineMs,
   ): Promise<AppendOutcome> {
+    this.#requireNotOvertaken(own);
     const appended = this.#append(hosted, own, deadlineMs);
     const mayBeOff = this.#deps.clock.isUncompared === true && this.#view.live.length > 1;
     return mayBeOff && own.isPromised === true ? appended.then(unlessRefusedByClock) : appended;
@@ -85,7 +95,11 @@ export class OwnAppends {
       const [outcome] = await this.#ask(hosted, [batch], own, deadlineMs, {
         bypassOutOfOrder,
         isRepeated,
-        ...more,
+        earlierTotals: more.earlierTotals,
+        precondition: () => {
+          this.#requireNotOvertaken(own);
+          more.precondition?.();
+        },
       });
       return outcome as AppendOutcome;
     };
@@ -113,12 +127,23 @@ export class OwnAppends {
     if (!this.#view.isAt(splits)) throw splitError();
     if (this.#view.sampleEpoch(shard) !== own.epoch) throw notOwnerError(shard, this.#view.self);
     const deadlineMs = writes.reduce((longest, write) => Math.max(longest, write.deadlineMs), 0);
-    return this.#ask(
-      hosted,
-      writes.map((write) => write.own.batch),
-      own,
-      deadlineMs,
-    );
+    const batches = writes.map((write) => write.own.batch);
+    return this.#ask(hosted, batches, own, deadlineMs, {
+      bypassOutOfOrder: own.bypassOutOfOrder,
+      isRepeated: own.isRepeated,
+      precondition: () => {
+        for (const write of writes) this.#requireNotOvertaken(write.own);
+      },
+    });
+  }
+
+  /**
+   * A delayed attempt may have been given up, and its retry acknowledged and deleted. Failing it is safe either way, since
+   * a router that still waits tries again.
+   */
+  #requireNotOvertaken({ batch, isPromised, routedAtDeletion }: OwnAppend): void {
+    if (isPromised === true && isAnyInRanges(batch, this.#view.deletions.after(routedAtDeletion)))
+      throw new CodedError(actorErrorCodes.unavailable, 'a deletion of its samples has overtaken the write');
   }
 
   #ask(
@@ -127,7 +152,7 @@ export class OwnAppends {
     own: OwnAppend,
     deadlineMs: number,
     terms: Pick<OwnAppend, 'bypassOutOfOrder' | 'isRepeated'> &
-      Pick<AppendOptions, 'earlierTotals' | 'precondition'> = own,
+      Pick<AppendOptions, 'earlierTotals' | 'precondition'>,
   ): Promise<AppendOutcome[]> {
     const { epoch, mayWait = false, isPromised = false, isRuleResult = false } = own;
     // A sample that fills a gap of another sender is merged too.

@@ -26,10 +26,11 @@ export class ReceivedWrites {
     this.#received = new ReceivedBatches(clock);
   }
 
-  /** To be called in the order in which they came. Rejects with CodedError. */
-  async append(one: ShardBatch, request: object = one): Promise<AppendOutcome> {
+  /** To be called in the order in which they came. All batches of a request have the same `request`. Rejects with CodedError. */
+  async append(one: ShardBatch, request: { readonly lastDeletion?: number } = {}): Promise<AppendOutcome> {
     const view = this.#view;
     const { shard, epoch, bypassOutOfOrder, placedSince } = one;
+    const routedAtDeletion = request.lastDeletion ?? view.deletions.last;
     if (shard >= view.table.shards.length) {
       throw new CodedError(actorErrorCodes.unknownShard, `there is no shard ${shard} in this cluster`);
     }
@@ -66,6 +67,7 @@ export class ReceivedWrites {
       bypassOutOfOrder,
       isPromised,
       lastDeletion,
+      routedAtDeletion,
     };
     const outcome = await this.#router.own.append(hosted, own);
     // After a failure, the shard may still read the batch.

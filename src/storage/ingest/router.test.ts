@@ -4,6 +4,7 @@ import { sampleEpoch, singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom } from '../../lib/base/index.ts';
 import {
   deltaStartTime,
+  encodeWriteBatch,
   Labels,
   placementShard,
   senderLabel,
@@ -17,6 +18,7 @@ import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 import { emptyOutcome } from './ingest_outcome.ts';
+import { ReceivedWrites } from './received_writes.ts';
 import { Router } from './router.ts';
 import { ReceivedBatches } from './sent_batches.ts';
 
@@ -77,6 +79,12 @@ class World {
       return { ...entry, inSync: [...entry.inSync, ...others] };
     });
     this.view.update({ self: 'a', table: { version: ++this.#version, shards: entries }, live: ['a', 'b'] });
+  }
+
+  deletes(selector: string): void {
+    const last = this.view.deletions.last + 1;
+    const entries = [{ number: last, selectors: [selector], fromMs: 0, toMs: 1000 }];
+    this.view.update({ ...this.view.state, deletions: { last, entries } });
   }
 
   async routes(): Promise<Route[]> {
@@ -308,6 +316,36 @@ test('a write that an uncompared clock refuses is retried, without the others of
   );
   retries[0]?.replyTo.ok(refused);
   assert.deepEqual(await both, [appended(1), refused]);
+});
+
+test("an attempt of a client's write fails if a deletion of its samples overtakes it, and the next one is stored", async () => {
+  for (const hasSenders of [false, true]) {
+    const world = new World();
+    world.owners(() => 'a', 1, shards, ['b']);
+    const done = world.router.write(0, batchOf('i'), { isPromised: true, hasSenders });
+    const [first] = await world.appends();
+    world.deletes('{instance="other"}');
+    first?.precondition?.();
+    world.deletes('m');
+    assert.throws(() => first?.precondition?.(), { code: 'shard_unavailable' });
+    first?.replyTo.fail(new CodedError('shard_unavailable', ''));
+    await world.scheduler.runFor(300);
+    const [second] = await world.appends();
+    second?.precondition?.();
+    second?.replyTo.ok(appended(1));
+    assert.equal((await done).appended, 1);
+  }
+});
+
+test('an attempt that was routed before a deletion of its samples is refused on arrival', async () => {
+  const world = new World();
+  world.owners(() => 'a', 1, shards, ['b']);
+  world.deletes('m');
+  const hosted = { isMine: () => true, host: async () => ({}) } as unknown as HostedShards;
+  const received = new ReceivedWrites(world.view, hosted, world.router, world.scheduler.clock);
+  const batch = encodeWriteBatch(batchOf('i'));
+  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true, batch };
+  await assert.rejects(received.append(write, { lastDeletion: 0 }), /has overtaken/);
 });
 
 test('nothing is appended to a shard that moves away while it is being opened', async () => {

@@ -301,7 +301,16 @@ export class Router {
     // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
     const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
     const lastDeletion = lastDeletionOf(options, isRepeated);
-    const own = { ...options, request: options, batch, epoch, bypassOutOfOrder, isRepeated, lastDeletion };
+    const own = {
+      ...options,
+      request: options,
+      batch,
+      epoch,
+      bypassOutOfOrder,
+      isRepeated,
+      lastDeletion,
+      routedAtDeletion: this.#view.deletions.last,
+    };
     try {
       return await this.#owners.whileOwner(shard, this.#view.self, this.own.append(hosted, own, deadlineMs));
     } catch (error) {

@@ -13,7 +13,10 @@ import type { AppendOutcome } from '../tsdb/index.ts';
 const requestBytesMax = 1 << 20;
 
 /** The sender's view when it chose the shards. */
-export type RequestTerms = Pick<ChannelRequest, 'deadlineMs' | 'hasQuorum' | 'isProvisional' | 'splits'>;
+export type RequestTerms = Pick<
+  ChannelRequest,
+  'deadlineMs' | 'hasQuorum' | 'isProvisional' | 'splits' | 'lastDeletion'
+>;
 
 type Client = Pick<ChannelClient, 'request'>;
 
@@ -44,7 +47,13 @@ export class AppendRequests {
   async #send(client: Client, request: OpenRequest): Promise<void> {
     if (this.#open.get(client) === request) this.#open.delete(client);
     const { batches, outcomes } = request;
-    const { deadlineMs, hasQuorum = false, isProvisional = false, splits = 0 } = request.terms;
+    const {
+      deadlineMs,
+      hasQuorum = false,
+      isProvisional = false,
+      splits = 0,
+      lastDeletion = 0,
+    } = request.terms;
     try {
       const responses = await client.request({
         kind: requestKinds.appends,
@@ -55,6 +64,7 @@ export class AppendRequests {
         hasQuorum,
         isProvisional,
         splits,
+        lastDeletion,
       });
       decodeAppendResults(responses, outcomes.length).forEach((result, part) => {
         if (result instanceof Error) outcomes[part]?.reject(result);
@@ -67,4 +77,7 @@ export class AppendRequests {
 }
 
 const isSame = (a: RequestTerms, b: RequestTerms): boolean =>
-  a.hasQuorum === b.hasQuorum && a.isProvisional === b.isProvisional && a.splits === b.splits;
+  a.hasQuorum === b.hasQuorum &&
+  a.isProvisional === b.isProvisional &&
+  a.splits === b.splits &&
+  a.lastDeletion === b.lastDeletion;

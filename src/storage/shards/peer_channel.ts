@@ -151,9 +151,9 @@ export class PeerChannel {
     return (await Promise.all(responses)).flat();
   }
 
-  /** What the receiver's quorum fence needs. */
+  /** What the receiver's fences need. */
   #terms(): RequestTerms {
-    const { hasQuorum, isProvisional, splits } = this.#view;
-    return { deadlineMs: storeDeadlineMs, hasQuorum, isProvisional, splits };
+    const { hasQuorum, isProvisional, splits, deletions } = this.#view;
+    return { deadlineMs: storeDeadlineMs, hasQuorum, isProvisional, splits, lastDeletion: deletions.last };
   }
 }

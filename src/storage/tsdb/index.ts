@@ -57,7 +57,7 @@ export type { LabelQuery } from './label_query.ts';
 export { FoundLabels } from './label_query.ts';
 export { type ClusterHistory, type Lifetime, lifetimesOf } from './retention/history.ts';
 export { Stage } from './retention/stage.ts';
-export type { DeletedRange } from './shard/maintenance/deletions.ts';
+export { type DeletedRange, isAnyInRanges } from './shard/maintenance/deletions.ts';
 export { movedBeforeMs } from './shard/maintenance/shard_bucket.ts';
 export type { ActiveSeriesRequest } from './shard/read/active_series.ts';
 export type { DeletionCursor } from './shard/read/series_reads.ts';

@@ -46,7 +46,7 @@ export interface ChannelRequest {
   readonly hasQuorum?: boolean;
   /** The sender's shard table was made without a quorum. */
   readonly isProvisional?: boolean;
-  /** Of a read: the number of the last deletion that the sender knows. The receiver applies it first. */
+  /** Of a read or an append: the number of the last deletion that the sender knows. A read waits until it is applied. */
   readonly lastDeletion?: number;
   /** The number of splits that `shards` reflect. Default 0. */
   readonly splits?: number;

@@ -128,6 +128,10 @@ export function withoutRanges(batch: WriteBatch, ranges: readonly DeletedRange[]
   };
 }
 
+export function isAnyInRanges(batch: WriteBatch, ranges: readonly DeletedRange[]): boolean {
+  return ranges.length > 0 && !batch.refs.every(keptBy(batch, ranges));
+}
+
 function filtered(batch: WriteBatch, isKept: (_: unknown, i: number) => boolean): WriteBatch {
   const { refs, timestamps, values, startTimes } = batch;
   // Values move as integers, so that a stale marker keeps its bits.
