@@ -6,6 +6,6 @@ export { ReceivedWrites } from './received_writes.ts';
 export type { RefusedSeries } from './refused_series.ts';
 export { RemoteWrites } from './remote_writes.ts';
 export { Router } from './router.ts';
-export { heldNotes } from './senders/held_notes.ts';
+export { heldNotes, heldSinceMs } from './senders/held_notes.ts';
 export { mergeUses, type SenderUse } from './senders/sender_uses.ts';
 export type { SelectFromCluster } from './stored_samples.ts';

@@ -1,5 +1,5 @@
 /** The client of bulk transfer, which import, export, backup and restore share. docs/design/storage.md has the rules. */
-import { nextTurn } from '../../lib/base/index.ts';
+import { clockToleranceMs, delay, nextTurn } from '../../lib/base/index.ts';
 import type { HistoryRules, Labels, SeriesColumns } from '../../lib/model/index.ts';
 import { encodeBlock, type Pausing, PortableBlock } from '../tsdb/index.ts';
 import { shardFinder } from './blocks.ts';
@@ -19,6 +19,10 @@ import {
   type TimeRange,
 } from './protocol.ts';
 import { SeriesWriter, type WriterOptions } from './series_writer.ts';
+
+/** Silent senders that scraped once a minute have their held samples stored by then. */
+const heldWaitMsMax = 150_000;
+const heldPollMs = 2_000;
 
 async function call<R extends Request>(
   api: ClusterApi,
@@ -115,6 +119,30 @@ export class TransferClient {
       call(this.#api, { type: 'ranges', ...at, ...wanted }),
     );
     return joinRanges(responses.flatMap(({ ranges }) => ranges));
+  }
+
+  /**
+   * Waits until the samples that redundant senders sent before `timeMs` are stored or covered, because a read does not see
+   * held ones. Resolves with false if some are still held at the deadline.
+   */
+  async awaitHeld(timeMs: number, onWait?: () => void): Promise<boolean> {
+    const { clock } = this.#api;
+    for (let waitedMs = 0; await this.#holdsFrom(timeMs + clockToleranceMs); waitedMs += heldPollMs) {
+      if (waitedMs >= heldWaitMsMax) return false;
+      if (waitedMs === 0) onWait?.();
+      await delay(clock, heldPollMs);
+    }
+    return true;
+  }
+
+  async #holdsFrom(timeMs: number): Promise<boolean> {
+    for (let shard = 0; shard < this.#info.shards; shard++) {
+      const halves = await this.#ofHalves(shard, (at) =>
+        call(this.#api, { type: 'ranges', ...at, fromMs: 0, toMs: 0 }),
+      );
+      if (halves.some(({ heldSinceMs = Infinity }) => heldSinceMs <= timeMs)) return true;
+    }
+    return false;
   }
 
   /** The response of the shard, or those of the shards that it has become. */

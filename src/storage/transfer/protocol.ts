@@ -130,7 +130,8 @@ export interface Responses {
   readonly info: ClusterInfo;
   readonly state: BackedUpState;
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
-  readonly ranges: { readonly ranges: readonly StoredRange[] };
+  /** `heldSinceMs`: samples of redundant senders from then on are not stored yet. Absent before release 0.6.0. */
+  readonly ranges: { readonly ranges: readonly StoredRange[]; readonly heldSinceMs?: number };
   /** `isTooLong`, also of a write: nothing was done, and the request has to be repeated day by day. */
   readonly count: { readonly samples: number; readonly isTooLong?: boolean };
   /** For each entry. `retention` ends with the series that match none. */

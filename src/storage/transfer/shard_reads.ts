@@ -13,6 +13,7 @@ import {
   type SeriesColumns,
 } from '../../lib/model/index.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
+import { heldSinceMs } from '../ingest/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import {
   blockRangeMs,
@@ -69,7 +70,10 @@ export class ShardReads {
     switch (request.type) {
       case 'ranges':
         await store.bucket.list.load();
-        return encodeMessage({ ranges: rangesOf(store, request, this.#view.self, nowMs) });
+        return encodeMessage({
+          ranges: rangesOf(store, request, this.#view.self, nowMs),
+          heldSinceMs: heldSinceMs(store),
+        });
       case 'usage':
         return encodeMessage(await usageOf(store, request, nowMs));
       case 'count':

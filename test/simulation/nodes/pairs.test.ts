@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualCluster } from './cluster.ts';
 import { RulesScene } from './rules_scene.ts';
+import { Bulk } from './workload/bulk.ts';
 import { Clients } from './workload/clients.ts';
 import type { Value } from './workload/facts.ts';
 import { configOf, metricName } from './workload/features.ts';
@@ -85,3 +86,25 @@ test('a new owner stores a held sample within a minute, although a deletion hide
     await cluster.pause(45_000);
     assert.equal((await scene.query(`sum(${metricName})`))?.join(), '12');
   }));
+
+for (const failsOver of [false, true])
+  test(`a backup has the samples that were held at its start${failsOver ? ', although their owner fails' : ''}`, () =>
+    RulesScene.run({ ...configOf(['pairs']), nodes: 3, shards: 2 }, async (scene) => {
+      const { cluster } = scene;
+      const clients = new Clients(cluster, ['pairs']);
+      const series = clients.newSeries('pair', '', {}, { shard: 0 });
+      const startMs = scene.nowMs - 45_000;
+      const at = (second: number, value: Value = second) =>
+        [series, [startMs + second * 1000, value]] as const;
+      await store(clients, [at(0), at(15), at(30)], 'a');
+      // A new owner stores a good sample at once, and holds a marker again.
+      await store(clients, [at(12), at(27), at(42, failsOver ? 'stale' : 42)], 'b');
+      const backup = new Bulk(clients).backUp();
+      await cluster.pause(10_000);
+      if (failsOver) cluster.node(cluster.table.shards[0]?.owner ?? '').kill();
+      const { stored } = await backup;
+      assert.deepEqual(
+        Array.from(stored[0]?.timestamps ?? [], (timeMs) => (timeMs - startMs) / 1000),
+        [0, 15, 30, 42],
+      );
+    }));

@@ -28,6 +28,18 @@ interface Fields {
 
 export const heldNotes = (store: ShardReader): BatchMetadata[] => notesOf(store, prefix);
 
+/** Begins the ID of a note with resent samples, whose arrival time is unknown. Other IDs begin with their time. */
+export const resentMark = '0';
+
+/** No held sample of the shard arrived before this time. Undefined if there is none. */
+export function heldSinceMs(store: ShardReader): number | undefined {
+  const [oldest] = heldNotes(store)
+    .map(({ metric }) => metric.slice(prefix.length))
+    .sort();
+  if (oldest === undefined) return undefined;
+  return oldest.startsWith(resentMark) ? 0 : Number.parseInt(oldest, 10);
+}
+
 /** The samples of one sender that are still held after a batch. */
 export class HeldNote<Series extends { readonly labels: Labels }> {
   readonly name: string;

@@ -23,7 +23,7 @@ import {
 } from '../../tsdb/index.ts';
 import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
-import { HeldNote } from './held_notes.ts';
+import { HeldNote, resentMark } from './held_notes.ts';
 import { isInRanges, ReleasedSamples } from './released_samples.ts';
 import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
 import { SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
@@ -358,6 +358,7 @@ export class ShardSenders {
       else next.add(slot.stored, ref, chosen, source);
     };
     const notes = new Map<string, HeldNote<Series>>();
+    const mark = missed === undefined ? '' : resentMark;
     const earlier = new Set<Promise<void> | undefined>();
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
@@ -374,7 +375,7 @@ export class ShardSenders {
       const { choice } = series;
       choice.offer(sender, sample, store);
       if (choice.heldAt(sender, sample.timeMs) === undefined || choice.covers(sample)) continue;
-      if (!notes.has(sender)) notes.set(sender, new HeldNote(this.#stored.newNoteId(), sender));
+      if (!notes.has(sender)) notes.set(sender, new HeldNote(mark + this.#stored.newNoteId(), sender));
       notes.get(sender)?.add(series, sample.timeMs, at);
     }
     return { next, late, released, notes, earlier };
