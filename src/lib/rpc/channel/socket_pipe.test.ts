@@ -71,3 +71,12 @@ test('a refused caller cannot make the pipe allocate a packet', (context) => {
   socket.emit('data', start);
   assert.equal(allocate.mock.callCount(), 0);
 });
+
+test('bytes that came with the upgrade are read before later ones', async () => {
+  const { socket, packets, reason } = open();
+  socket.unshift(Buffer.of(2, 0, 0, 0, 7));
+  socket.push(Buffer.of(8));
+  socket.push(null);
+  await reason;
+  assert.deepEqual(packets, [Uint8Array.of(7, 8)]);
+});

@@ -10,7 +10,7 @@ const reasonFlag = 2 ** 31;
 /** Up to this size, copying a packet behind its header costs less than a second write. */
 const copiedBytesMax = 32 << 10;
 
-/** Reading begins after the current task, so the caller has time to listen. Closing drops what the system has not taken yet. */
+/** The caller must listen within the current task. Closing drops what the system has not taken yet. */
 export function socketPipe(socket: Duplex, peer: string): TransportPipe {
   const pipe = new TransportPipe({
     send: (packet) => write(socket, packet.length, packet),
@@ -25,9 +25,17 @@ export function socketPipe(socket: Duplex, peer: string): TransportPipe {
   const lose = (reason: string): void => pipe.lost(closedError(`stream with ${peer}: ${reason}`));
   const reader = new PacketReader(pipe, lose);
   socket.on('data', (chunk: Buffer) => reader.read(chunk));
+  skipReadQueue(socket);
   socket.on('error', (error) => lose(errorText(error)));
   for (const event of ['end', 'close']) socket.on(event, () => lose('the peer closed the connection'));
   return pipe;
+}
+
+/** A stream schedules another read after each chunk, which a socket does not need. Chunks that are already queued go first. */
+function skipReadQueue(socket: Duplex): void {
+  const push = socket.push.bind(socket);
+  socket.push = (chunk: Buffer | null) =>
+    chunk !== null && socket.readableLength === 0 ? socket.emit('data', chunk) : push(chunk);
 }
 
 function write(socket: Duplex, header: number, bytes: Uint8Array): void {
