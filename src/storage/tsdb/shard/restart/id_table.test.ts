@@ -11,8 +11,9 @@ test('runs of IDs are translated as by a map, up to the first absent one', () =>
     return Uint32Array.from({ length: random.below(200) }, (_, at) => first + at);
   };
   for (let round = 0; round < 300; round++) {
-    for (const id of run()) {
-      const value = random.below(2 ** 30);
+    const first = random.below(2 ** 30);
+    for (const [at, id] of run().entries()) {
+      const value = random.below(50) === 0 ? random.below(9) - 1 : first + at;
       table.set(id, value);
       model.set(id, value);
     }
