@@ -189,8 +189,6 @@ export class Admission {
       }
       if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, i))
         verdict = SampleVerdict.duplicate;
-      else if (verdict === SampleVerdict.outOfOrder && this.#wasDropped(batch, refs, i, rules))
-        verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
       countVerdict(outcome, verdict);
@@ -370,7 +368,7 @@ export class Admission {
       const isOutOfOrder = merge
         ? verdict !== Verdict.ok
         : verdict === Verdict.outOfOrder || verdict === Verdict.belowFloor;
-      if (!isOutOfOrder || !mayBeOutOfOrder) {
+      if (!isOutOfOrder || !(mayBeOutOfOrder || this.#mayHaveDropped(batch, ref, i, rules))) {
         return isOutOfOrder && outOfOrderWindowMs > 0
           ? SampleVerdict.tooOld
           : (verdictOf[verdict] as SampleVerdict);
@@ -407,17 +405,17 @@ export class Admission {
     return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
   }
 
-  /** Whether this is the retry of a marker that `#judgeNewSeries` dropped, before later samples created its series. */
-  #wasDropped(batch: WriteBatch, refs: Int32Array, i: number, rules: AdmitRules): boolean {
-    if (!rules.isRepeated || !isStaleAt(batch, i)) return false;
-    const [series, timeMs] = [batch.refs[i] as number, batch.timestamps[i] as number];
-    const ref = refs[series] as number;
+  /**
+   * Whether this may be the retry of a marker that `#judgeNewSeries` dropped before later samples created its series. It is
+   * then stored out of order, because the series may be live elsewhere by now.
+   */
+  #mayHaveDropped(batch: WriteBatch, ref: number, i: number, { isRepeated }: AdmitRules): boolean {
     return (
+      isRepeated &&
+      isStaleAt(batch, i) &&
       (this.#quotas?.hasLimits === true ||
         this.#reserve?.isUnderPressure(this.#head.churn.freeSlots) === true) &&
-      ref >= 0 &&
-      !this.#head.hasSampleUpTo(ref, timeMs) &&
-      rules.mayBeLiveElsewhere?.(batch.series.at(series) as Labels, timeMs) !== true
+      !this.#head.hasSampleUpTo(ref, batch.timestamps[i] as number)
     );
   }
 

@@ -183,17 +183,21 @@ test('a dropped staleness marker is not replicated, and a repeated one is', asyn
   assert.deepEqual(replicated, [nowMs - 1, nowMs, nowMs]);
 });
 
-test('a retry drops the same staleness marker, but not one that would hide a sample', async (context) => {
+test('the retry of a dropped staleness marker is accepted, also during a handoff, unless it would hide a sample', async (context) => {
   const { shard, clock } = await World.open(context);
   const nowMs = clock.nowMs();
+  let attempts = 0;
+  const mayBeLiveElsewhere = () => attempts > 1;
   const refusedOf = async (...agesMs: number[]) => {
     const builder = new WriteBatchBuilder();
     for (const ageMs of agesMs) builder.add(Labels.fromRecord(requests(0)), nowMs - ageMs, 1);
     const batch = builder.finish();
     setStaleNaN(batch.values, 0);
-    return (await shard.append(batch, { epoch: 1, nowMs, isRepeated: true })).outOfOrder;
+    attempts++;
+    return (await shard.append(batch, { epoch: 1, nowMs, isRepeated: true, mayBeLiveElsewhere })).outOfOrder;
   };
-  assert.deepEqual([await refusedOf(3, 2, 0), await refusedOf(3, 2, 0), await refusedOf(1)], [0, 0, 1]);
+  while (attempts < 3) assert.equal(await refusedOf(3, 2, 0), 0);
+  assert.equal(await refusedOf(1), 1);
 });
 
 test('growth is remembered over a short relief, and forgotten after a long one', async (context) => {
