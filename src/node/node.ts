@@ -171,7 +171,7 @@ export class TorchringNode {
   get isReady(): boolean {
     return (
       this.#stopping === undefined &&
-      this.#services !== undefined &&
+      this.#services?.applier.hasPreparedWorkers === true &&
       this.#cluster?.shards.readyForService === true &&
       this.#cluster.health.servesClients
     );

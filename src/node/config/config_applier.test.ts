@@ -29,6 +29,7 @@ class World {
   readonly applied: string[] = [];
   readonly replayed: unknown[] = [];
   readonly placements: unknown[] = [];
+  awaitsDeletions = false;
   hooks: ClusterHooks | undefined;
   table: ShardTable = { ...emptyTable(4), version: 7 };
   readonly applier = new ConfigApplier(
@@ -66,7 +67,7 @@ class World {
       policy: { configure: () => undefined },
       owners: { configure: () => undefined },
       agreement: { configure: () => undefined },
-      awaitsDeletions: () => false,
+      awaitsDeletions: () => this.awaitsDeletions,
       deletions: () => ({ last: 0, entries: [] }),
       workers: this.workers,
       ruleCatalog: { configure: () => this.applied.push('rules') },
@@ -236,4 +237,17 @@ test("the jobs' placement labels reach the cluster in a fixed order", async () =
     { job: 'b', labels: ['code', 'path'] },
   ];
   assert.deepEqual(world.placements, [[rules, 86_400_000 + 8_640_000]]);
+});
+
+test('the workers are not prepared while deletions keep the shard table from them', async () => {
+  const world = new World();
+  world.awaitsDeletions = true;
+  const done = world.applier.apply(await configOf('5s'));
+  await Promise.all([world.told(0), world.told(1), done]);
+  assert.deepEqual(await world.told(0), ['cluster 0 alive suspect']);
+  assert.equal(world.applier.hasPreparedWorkers, false);
+  world.awaitsDeletions = false;
+  world.applier.tellWorkers();
+  assert.deepEqual(await world.told(0), ['cluster 7 alive suspect']);
+  assert.equal(world.applier.hasPreparedWorkers, true);
 });

@@ -36,7 +36,6 @@ import type { LoadedConfig } from './load_config.ts';
 import { remoteStorageSettings } from './remote_storage_settings.ts';
 import type { SettingsAgreement } from './settings_agreement.ts';
 
-/** Generous, because the machine may be busy and a starting node can only wait. */
 /** Pause before the configuration is sent again to a worker that did not accept it. */
 const configureRetryMs = 10_000;
 /** A new owner has scraped every target and evaluated every rule once after two intervals of the slowest. */
@@ -95,6 +94,7 @@ export class ConfigApplier {
   readonly #toldDeletion = new WeakMap<ActorRef<WorkerMessage>, number>();
   readonly #retries = new Set<Timer>();
   #unsubscribe: (() => void) | undefined;
+  #hasSentTable = false;
 
   constructor(parts: Parts, flags: Flags) {
     this.#parts = parts;
@@ -104,6 +104,11 @@ export class ConfigApplier {
   /** The configuration that was applied last. */
   get config(): LoadedConfig | undefined {
     return this.#config;
+  }
+
+  /** Whether the workers have been sent what they need to serve: a configuration and a shard table. */
+  get hasPreparedWorkers(): boolean {
+    return this.#config !== undefined && this.#hasSentTable;
   }
 
   /**
@@ -272,7 +277,9 @@ export class ConfigApplier {
   tellWorkers(): void {
     for (const worker of this.#parts.workers.running) this.#tellCluster(worker);
     const table = this.#parts.cluster.shards.table();
-    if (table !== undefined) this.#parts.targets.setTable(table);
+    if (table === undefined) return;
+    this.#hasSentTable ||= !this.#parts.awaitsDeletions();
+    this.#parts.targets.setTable(table);
   }
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {

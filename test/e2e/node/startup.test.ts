@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
@@ -69,4 +70,19 @@ test('a second start on the directory of a running node exits with 2, and names 
   assert.equal(await until('the second node exits', () => second.exit ?? undefined), 2);
   assert.ok(second.logLines().at(-1)?.includes(first.data), second.logTail());
   assert.deepEqual((await first.view()).verdict.problems, []);
+});
+
+test('a node that has the shard table is not ready until it has applied its configuration', async (context) => {
+  const nodes = new TestNodes(context);
+  // Opening a pipe for writing waits for a reader.
+  const queryLog = join(nodes.directory, 'queries');
+  assert.equal(spawnSync('mkfifo', [queryLog]).status, 0);
+  nodes.file('prometheus.yml', `global: {query_log_file: ${queryLog}}`);
+  const node = await nodes.start({ name: 'node', flags: [] });
+  await node.waitFor('the shard table', async () => (await node.view()).version > 0);
+  assert.equal((await node.get('/-/ready')).status, 503);
+
+  await using _reader = await open(queryLog);
+  await node.ready();
+  assert.equal((await node.get('/api/v1/query?query=up')).status, 200);
 });
