@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import dns from 'node:dns/promises';
-import { once } from 'node:events';
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
+import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -139,8 +139,18 @@ test('a worker skips ports that are in use, and names the flag when none is free
 test('other clients are served nothing', async (context) => {
   const { listener, callers } = await openListener(context, { nodeId: 'a' });
   assert.equal((await fetch(`http://127.0.0.1:${listener.port}`)).status, 426);
-  await once(new WebSocket(`ws://127.0.0.1:${listener.port}`), 'error');
+  const socket = connect(listener.port, '127.0.0.1');
+  socket.write('GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n');
+  assert.deepEqual(await socket.toArray(), []);
   assert.deepEqual(callers, []);
+});
+
+test('an invalid header fails the attempt, and leaves no connection that could fail unhandled', async (context) => {
+  const a = await openListener(context, { nodeId: 'a', clusterId: '\n' });
+  const b = await openListener(context, { nodeId: 'b' });
+  a.listener.close();
+  await assert.rejects(a.dial(a.listener.port), /Invalid character/);
+  await assert.rejects(b.dial(a.listener.port), /ECONNREFUSED/);
 });
 
 test('a listener that closes fails the requests of its streams', async (context) => {

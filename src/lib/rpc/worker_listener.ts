@@ -145,7 +145,7 @@ async function dial(
   { clock, clusterId }: ListenerDeps,
 ): Promise<Pipe> {
   const address = formatHostPort(target);
-  const connection =
+  const open = (): Socket =>
     tls === undefined
       ? connect(target)
       : connectTls({
@@ -154,19 +154,23 @@ async function dial(
           servername: serverNameOf(tls.serverName ?? target.host),
           checkServerIdentity: peerNameCheck(tls),
         });
+  let connection: Socket | undefined;
+  const createConnection = (): Socket => {
+    connection = open().setNoDelay();
+    return connection;
+  };
   const { promise, resolve, reject } = Promise.withResolvers<Pipe>();
   const fail = (reason: string): void => {
     reject(closedError(`stream with ${address}: ${reason}`));
-    connection.destroy();
+    connection?.destroy();
   };
-  const timer = clock.after(connectMsMin, () => fail('connection timed out'));
   const headers = {
     ...identityHeaders(identity, clusterId()),
     host: address,
     connection: 'upgrade',
     upgrade: protocol,
   };
-  httpRequest({ headers, createConnection: () => connection.setNoDelay() })
+  httpRequest({ headers, createConnection })
     .on('error', (error) => fail(errorText(error)))
     .on('response', ({ statusCode }) => fail(`HTTP status ${statusCode}`))
     .on('upgrade', (_, socket, head) => {
@@ -175,5 +179,6 @@ async function dial(
       pipe.listen(() => resolve(pipe), reject);
     })
     .end();
+  const timer = clock.after(connectMsMin, () => fail('connection timed out'));
   return promise.finally(() => timer.cancel());
 }
