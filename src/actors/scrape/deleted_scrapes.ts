@@ -1,16 +1,13 @@
 /** Tells the scrapes that were deleted from those that were missed. */
 import type { TargetWriter } from '../../collect/staleness/index.ts';
 import { Labels, type Matcher, matchesAll, metricNameLabel } from '../../lib/model/index.ts';
+import type { DeletedRange } from '../../storage/tsdb/index.ts';
 
 /** The end of the deletions of the whole target that follow its scrape at `lastMs`, or `lastMs` itself. */
 export function afterDeletions(
   lastMs: number,
   writer: Pick<TargetWriter, 'heartbeat' | 'isShared' | 'intervalMs'>,
-  deletions: readonly {
-    readonly matchers: readonly Matcher[];
-    readonly fromMs: number;
-    readonly toMs: number;
-  }[],
+  deletions: readonly DeletedRange[],
 ): number {
   // Series with other labels than the target's may have been kept.
   if (writer.isShared) return lastMs;
