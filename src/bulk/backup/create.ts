@@ -73,12 +73,7 @@ async function copyCluster(
 ): Promise<BackupResult> {
   const { clusterId, shards, nowMs: startedMs } = client.info;
   const name = backupName(startedMs, clusterId);
-  if (
-    !(await client.awaitHeld(startedMs, () =>
-      reporter.warn('Waiting for the held samples of redundant senders'),
-    ))
-  )
-    reporter.warn("A standby sender's newest samples are still held, and are left to the next backup");
+  await client.awaitHeld(startedMs, (message) => reporter.warn(message));
   const sizes = isFull ? new Map<string, number>() : await repository.readableBlockSizes();
   const last = await lastManifest(repository, name, reporter);
   const shardsOf = (range: RangeEntry): number => range.shards ?? last?.shards ?? shards;

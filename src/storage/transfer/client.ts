@@ -123,16 +123,17 @@ export class TransferClient {
 
   /**
    * Waits until the samples that redundant senders sent before `timeMs` are stored or covered, because a read does not see
-   * held ones. Resolves with false if some are still held at the deadline.
+   * held ones. All shards are awaited before any is read, since a new placement rule may move the samples to another.
    */
-  async awaitHeld(timeMs: number, onWait?: () => void): Promise<boolean> {
+  async awaitHeld(timeMs: number, say: (message: string) => void): Promise<void> {
     const { clock } = this.#api;
-    for (let waitedMs = 0; await this.#holdsFrom(timeMs + clockToleranceMs); waitedMs += heldPollMs) {
-      if (waitedMs >= heldWaitMsMax) return false;
-      if (waitedMs === 0) onWait?.();
+    const endMs = clock.monotonicMs() + heldWaitMsMax;
+    for (let polls = 0; await this.#holdsFrom(timeMs + clockToleranceMs); polls++) {
+      if (clock.monotonicMs() >= endMs)
+        return say("A standby sender's newest samples are still held, and are left out");
+      if (polls === 0) say('Waiting for the held samples of redundant senders');
       await delay(clock, heldPollMs);
     }
-    return true;
   }
 
   async #holdsFrom(timeMs: number): Promise<boolean> {

@@ -28,6 +28,7 @@ export async function exportSamples(
   clock: Clock,
 ): Promise<void> {
   const beganMs = clock.monotonicMs();
+  await client.awaitHeld(client.info.nowMs, (message) => progress.say(message));
   const days = await selectionsByDay(client, options);
   const output = openOutput(options, client.info.placement, clock);
   progress.begin('Exporting', days.flat().length);

@@ -81,7 +81,7 @@ export class Bulk {
     const clients = this.#clients;
     const client = await this.#connect();
     const read = Object.assign(clients.beginRead(), { hasMarkers: true });
-    await client.awaitHeld(await client.presentMs());
+    await client.awaitHeld(await client.presentMs(), () => undefined);
     const stored: SeriesColumns[] = [];
     for (let shard = 0; shard < client.info.shards; shard++)
       for (const range of await client.ranges(shard))
