@@ -53,6 +53,8 @@ interface Attempts {
   isHeld: boolean;
   /** A failed attempt may still have stored some samples. */
   mayBeStored: boolean;
+  /** The stream in which the batch was last sent to another worker; 0 if it was not. */
+  stream: number;
 }
 
 type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
@@ -247,6 +249,7 @@ export class Router {
       untilMs: this.#clock.monotonicMs() + routeDeadlineMs,
       isHeld: false,
       mayBeStored: isRepeated,
+      stream: 0,
     };
   }
 
@@ -266,6 +269,7 @@ export class Router {
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
+        this.#sent.end(shard, attempts.stream);
         if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
           throw error;
         // The next attempt includes the series' labels.
@@ -319,15 +323,18 @@ export class Router {
     }
   }
 
-  async #writeRemote(
+  /** May throw. */
+  #writeRemote(
     shard: number,
     batch: WriteBatch,
     options: RouteOptions,
-    { mayBeStored }: Attempts,
+    attempts: Attempts,
   ): Promise<AppendOutcome> {
+    const { mayBeStored } = attempts;
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { handOverEpoch, isPromised = false } = options;
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options, this.#view.format);
+    attempts.stream = stream;
     const write = {
       shard,
       batch: handOverEpoch === undefined ? bytes : compressSamples(bytes),
@@ -337,12 +344,7 @@ export class Router {
       lastDeletion: lastDeletionOf(options, mayBeStored),
       isPromised,
     };
-    try {
-      return await this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
-    } catch (error) {
-      this.#sent.end(shard, stream);
-      throw error;
-    }
+    return this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
   }
 }
 

@@ -341,6 +341,11 @@ export class HostedShards {
     return hosted;
   }
 
+  /** Undefined unless `host` would resolve at once. */
+  ifOpen(shard: number): HostedShard | undefined {
+    return this.#shards.get(shard);
+  }
+
   async #open(shard: number): Promise<void> {
     const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
     if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
