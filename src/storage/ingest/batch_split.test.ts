@@ -120,7 +120,7 @@ test('verdicts of the parts go to the positions of their samples', () => {
   const splitter = new BatchSplitter();
   const parts = splitter.split(batch, table);
   const missing = parts[0]?.shard;
-  const merged = splitter.mergeVerdicts(batch, (shard) => {
+  const merged = splitter.mergeVerdicts(batch, parts, (shard) => {
     const part = parts.find((one) => one.shard === shard)?.batch;
     if (part === undefined) return undefined;
     if (shard === missing) return new Uint8Array(part.refs.length).fill(noVerdict);

@@ -55,7 +55,11 @@ export const noVerdict = 0xff;
 export class BatchSplitter {
   readonly #plans = new WeakMap<LabelSets, SplitPlan>();
   readonly #pool = new ColumnPool();
-  readonly #lent = new WeakMap<readonly BatchPart[], ColumnMemory>();
+  /** By the parts of a divided batch. A later batch of the same series may replace the cached plan while they are under way. */
+  readonly #divided = new WeakMap<
+    readonly BatchPart[],
+    { readonly plan: SplitPlan; readonly memory: ColumnMemory }
+  >();
 
   /**
    * One part per shard; the batch itself where all of it belongs to one, which is the rule for a scrape. Of the parts with
@@ -72,8 +76,8 @@ export class BatchSplitter {
 
   /** Lets the next split reuse the columns of these parts. They must not be read afterwards. */
   release(parts: readonly BatchPart[]): void {
-    const memory = this.#lent.get(parts);
-    this.#lent.delete(parts);
+    const memory = this.#divided.get(parts)?.memory;
+    this.#divided.delete(parts);
     if (memory !== undefined) this.#pool.give(memory);
   }
 
@@ -87,7 +91,7 @@ export class BatchSplitter {
       return withMetadata([{ shard: plan.only, batch }], batch.metadata, plan.shards);
     const memory = this.#pool.take(batch.refs.length);
     const parts = withMetadata(partsOf(batch, plan, memory), batch.metadata, plan.shards);
-    this.#lent.set(parts, memory);
+    this.#divided.set(parts, { plan, memory });
     return parts;
   }
 
@@ -107,16 +111,19 @@ export class BatchSplitter {
     }
   }
 
-  /** The parts' verdicts by the samples' positions in the batch; `of` gives those of a shard, undefined when all are ok. */
-  mergeVerdicts(batch: WriteBatch, of: (shard: number) => Uint8Array | undefined): Uint8Array {
-    const plan = this.#plans.get(batch.series);
+  /**
+   * The parts' verdicts by the samples' positions in the batch; `of` gives those of a shard, undefined when all are ok.
+   * Call it before `release`.
+   */
+  mergeVerdicts(
+    batch: WriteBatch,
+    parts: readonly BatchPart[],
+    of: (shard: number) => Uint8Array | undefined,
+  ): Uint8Array {
+    const plan = this.#divided.get(parts)?.plan;
     const merged = new Uint8Array(batch.refs.length);
-    if (plan === undefined) return merged;
-    if (plan.only !== undefined) {
-      const given = of(plan.only);
-      if (given !== undefined) merged.set(given);
-      return merged;
-    }
+    // The first part is the whole batch, and any others have only metadata.
+    if (plan === undefined) return of((parts[0] as BatchPart).shard) ?? merged;
     const verdicts = plan.parts.map(({ shard }) => of(shard));
     const next = new Uint32Array(plan.parts.length);
     for (let i = 0; i < merged.length; i++) {

@@ -472,6 +472,22 @@ test('the verdicts of all parts are returned in the order of the original sample
   assert.deepEqual([...((await done).verdicts ?? [])], expected);
 });
 
+test('verdicts keep their samples when a later batch of the same series is split by a newer table', async () => {
+  const world = new World();
+  const instances = Array.from({ length: 12 }, (_, i) => `i${i}`);
+  const batch = batchOf(...instances);
+  world.owners(() => 'b');
+  const done = world.router.ingest(batch);
+  const routes = await world.routes();
+  world.owners(() => 'b', 1, 2 * shards);
+  void world.router.ingest({ ...batch });
+  for (const { shard, replyTo } of routes) {
+    const verdicts = Uint8Array.from(instances.keys()).filter((i) => shardOf(`i${i}`) === shard);
+    replyTo.ok({ ...appended(0), verdicts });
+  }
+  assert.deepEqual([...((await done).verdicts ?? [])], [...instances.keys()]);
+});
+
 test('a batch still in a mailbox after its deadline is held, and one that reached its shard is not', async () => {
   const world = new World();
   world.owners(() => 'a');

@@ -227,13 +227,11 @@ export class Router {
     assert(routed === batch.refs.length, 'ingest invariant violated: each sample goes to one shard');
     const sum = emptyOutcome();
     for (const outcome of outcomes) addOutcome(sum, outcome);
-    if (sum.isHeld !== true) this.#splitter.release(parts);
     if (outcomes.some(({ verdicts }) => verdicts !== undefined)) {
       const byShard = new Map(parts.map(({ shard }, at) => [shard, outcomes[at]?.verdicts]));
-      // Routing an undivided batch again replaces its plan.
-      const whole = parts[0]?.batch.series === batch.series ? outcomes[0]?.verdicts : undefined;
-      sum.verdicts = whole ?? this.#splitter.mergeVerdicts(batch, (shard) => byShard.get(shard));
+      sum.verdicts = this.#splitter.mergeVerdicts(batch, parts, (shard) => byShard.get(shard));
     }
+    if (sum.isHeld !== true) this.#splitter.release(parts);
     this.#splitter.end(batch);
     return sum;
   }
