@@ -15,7 +15,7 @@ const newerTableMs = 1_000;
 /** The shards of a larger message are stored in their actors' turns, so that other work runs in between. */
 const atOnceBytesMax = 256 << 10;
 
-type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'splits'>;
+type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'isDividing' | 'splits'>;
 
 interface Deps {
   readonly clock: Clock;
@@ -73,8 +73,9 @@ export class FollowedShards {
     const hosted = this.#hosted;
     return respondToProbes(request, async (probe: Probe) => {
       const { shard, purpose } = probe;
-      if (!hosted.isMine(shard) || hosted.splits.length !== splits || this.#view.isSplitting)
-        return undefined;
+      // Nodes that start together compare before either adopts the table of a split.
+      const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
+      if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
       if (purpose !== 'handoff' && !hosted.hasData(shard)) return emptyReplica;
       await hosted.host(shard);
       const actor = this.#deps.replication.actors.get(shard);

@@ -171,6 +171,34 @@ for (const nodes of [2, 3]) {
     }));
 }
 
+test('a node that starts from an older copy while the others are splitting serves none of it as complete', () =>
+  Scene.run({}, async (scene) => {
+    const { cluster } = scene;
+    const node = cluster.nodes.find(({ id, cluster }) => cluster?.raft.leader() !== id) as VirtualNode;
+    const others = cluster.nodes.filter((other) => other !== node);
+    const copy = node.disk.copy();
+    await cluster.pause(10);
+    await scene.write(node);
+    for (const { disk } of others) disk.stalledUntilMs = cluster.world.clock.monotonicMs() + 2_000;
+    await cluster.splitShards();
+    node.kill();
+    node.disk = copy;
+    await node.start();
+    const counts = new Set<number>();
+    const read = async (one: VirtualNode) => {
+      // A node refuses queries until it has a table.
+      const series = await one.query('ledger[1d]', scene.nowMs).catch(() => undefined);
+      for (const { values } of series ?? []) counts.add(values.length);
+    };
+    const reads = [];
+    for (let i = 0; i < 100; i++) {
+      reads.push(...cluster.nodes.map(read));
+      await cluster.pause(50);
+    }
+    await Promise.all(reads);
+    assert.deepEqual([...counts], [2]);
+  }));
+
 test('a node with an older copy elects no leader that lacks an entry which it had acknowledged', () =>
   Scene.run({}, async (scene) => {
     const { cluster } = scene;

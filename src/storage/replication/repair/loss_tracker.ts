@@ -30,10 +30,12 @@ import {
   tableValidMs,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
-import { shardsBehind, startProbes } from './start_check.ts';
+import { compareReplicas, startProbes } from './start_check.ts';
 
 const retryMs = 500;
 const tablePollMs = 10;
+/** How long a start repeats a partial comparison. The other node then counts as down. */
+const compareMs = { max: 10_000, pause: 100 } as const;
 /** How long a query that this worker coordinates waits for the report. */
 const queryWaitMs = 5_000;
 
@@ -101,7 +103,7 @@ export class LossTracker {
     // A provisional table stays in force, so that its scrapes go on.
     if (this.#damaged.length > 0 || !this.#deps.view.isProvisional)
       follow({ ...state, table: emptyTable(state.table.shards.length) });
-    this.#reporting ??= this.#report(state).then(
+    this.#reporting ??= this.#report().then(
       () => this.onCluster(this.#latest ?? state, follow),
       () => undefined,
     );
@@ -172,11 +174,27 @@ export class LossTracker {
     }
   }
 
+  /** Resolves with the shards that are damaged, or behind their other replicas, under that number of splits. */
+  async #compare(): Promise<{ damaged: readonly number[]; behind: readonly number[]; splits: number }> {
+    const { clock, signal, peers } = this.#deps;
+    for (const endMs = clock.monotonicMs() + compareMs.max; ; await delay(clock, compareMs.pause, signal)) {
+      const state = this.#latest;
+      // The table is withheld while this worker splits its own stores.
+      if (state === undefined || !isCommitted(state)) continue;
+      const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
+      const { behind, isPartial } = await compareReplicas(
+        startProbes(state, this.#hosted),
+        this.#hosted,
+        peers,
+      );
+      if (!isPartial || clock.monotonicMs() >= endMs) return { damaged, behind, splits };
+    }
+  }
+
   /** Rejects only when the worker stops. */
-  async #report(first: ClusterState): Promise<void> {
-    const { control, clock, log, signal, peers } = this.#deps;
-    const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
-    const behind = await shardsBehind(startProbes(first, this.#hosted), this.#hosted, peers);
+  async #report(): Promise<void> {
+    const { control, clock, log, signal } = this.#deps;
+    const { damaged, behind, splits } = await this.#compare();
     const shards = [...new Set([...damaged, ...behind])];
     if (behind.length > 0)
       log.info(

@@ -28,19 +28,29 @@ export function startProbes({ table, self, live }: ClusterState, hosted: Shards)
   return probes;
 }
 
-/** The shards of which another replica has more. Never rejects. */
-export async function shardsBehind(
+interface Comparison {
+  /** The shards of which another replica has more. */
+  readonly behind: readonly number[];
+  /** A node has responded, but left out a shard, as it does until both sides have applied a split. */
+  readonly isPartial: boolean;
+}
+
+/** Never rejects. */
+export async function compareReplicas(
   probes: ReadonlyMap<string, readonly Probe[]>,
   hosted: Shards,
   peers: Pick<PeerChannel, 'replicate'>,
-): Promise<number[]> {
+): Promise<Comparison> {
   const route = { peers, splits: hosted.splits.length, deadlineMs };
   const results = await Promise.all(
-    Array.from(probes, ([node, ofNode]) => sendProbes(ofNode, { ...route, node }).catch(() => [])),
+    Array.from(probes, ([node, ofNode]) => sendProbes(ofNode, { ...route, node }).catch(() => undefined)),
   );
   // A replica without stamps cannot tell. If it is damaged, it leaves the in-sync set itself.
   const ahead = results
-    .flatMap((ofNode) => [...ofNode])
+    .flatMap((ofNode) => [...(ofNode ?? [])])
     .filter(([, result]) => result.isAhead && !isUnstamped(result));
-  return [...new Set(ahead.map(([shard]) => shard))];
+  return {
+    behind: [...new Set(ahead.map(([shard]) => shard))],
+    isPartial: [...probes.values()].some(({ length }, at) => (results[at]?.size ?? length) < length),
+  };
 }

@@ -61,6 +61,7 @@ export class ReplicaNode {
       ConstructorParameters<typeof FollowedShards>[1] = {
       splits: [],
       hasData: () => true,
+      isDividing: false,
       isMine: () => true,
       store: () => store,
       host: async () => ({ store, actor: this.actor }),
