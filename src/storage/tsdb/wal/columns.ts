@@ -228,16 +228,8 @@ function readTimeDeltas(reader: ColumnReader, out: Float64Array, count: number):
     // Adjacent samples often come from one scrape.
     if (bytes[at] === 0) at++;
     else {
-      let coded = 0;
-      let end = at;
-      let byte = 0x80;
-      for (let shift = 0; byte >= 0x80 && shift < 28 && end < bytes.length; shift += 7) {
-        byte = bytes[end++] as number;
-        coded |= (byte & 0x7f) << shift;
-      }
-      reader.at = byte < 0x80 ? end : at;
-      // Integer operations serve for differences of up to a day.
-      time += byte < 0x80 ? (coded >> 1) ^ -(coded & 1) : reader.varsint();
+      reader.at = at;
+      time += reader.varsint();
       at = reader.at;
     }
     out[i] = time;
