@@ -10,13 +10,13 @@ import { ReceivedBatches } from './sent_batches.ts';
 
 export class ReceivedWrites {
   readonly #view: ClusterView;
-  readonly #hosted: Pick<HostedShards, 'host' | 'ifOpen' | 'isMine'>;
+  readonly #hosted: Pick<HostedShards, 'host' | 'isMine'>;
   readonly #router: Pick<Router, 'own'>;
   readonly #received: ReceivedBatches;
 
   constructor(
     view: ClusterView,
-    hosted: Pick<HostedShards, 'host' | 'ifOpen' | 'isMine'>,
+    hosted: Pick<HostedShards, 'host' | 'isMine'>,
     router: Pick<Router, 'own'>,
     clock: Clock,
   ) {
@@ -47,8 +47,7 @@ export class ReceivedWrites {
     if (received.hasSenders === true && placedSince < view.placedSince)
       throw new CodedError(actorErrorCodes.unavailable, 'the batch was split by former placement rules');
     const { splits } = view;
-    // Without a wait, the write's round begins before the commit of the WAL records in the same packet, and shares it.
-    const hosted = this.#hosted.ifOpen(shard) ?? (await this.#hosted.host(shard));
+    const hosted = await this.#hosted.host(shard);
     if (!view.isAt(splits)) throw splitError();
     // Opening a shard takes a while, and the handoff would miss what a former owner accepted now.
     if (!view.owns(shard)) throw notOwnerError(shard, view.self);

@@ -341,7 +341,7 @@ test('an attempt that was routed before a deletion of its samples is refused on 
   const world = new World();
   world.owners(() => 'a', 1, shards, ['b']);
   world.deletes('m');
-  const hosted = { isMine: () => true, ifOpen: () => ({}) } as unknown as HostedShards;
+  const hosted = { isMine: () => true, host: async () => ({}) } as unknown as HostedShards;
   const received = new ReceivedWrites(world.view, hosted, world.router, world.scheduler.clock);
   const batch = encodeWriteBatch(batchOf('i'));
   const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true, batch };

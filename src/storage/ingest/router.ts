@@ -53,8 +53,6 @@ interface Attempts {
   isHeld: boolean;
   /** A failed attempt may still have stored some samples. */
   mayBeStored: boolean;
-  /** The stream in which the batch was last sent to another worker; 0 if it was not. */
-  stream: number;
 }
 
 type PartOutcome = AppendOutcome & Pick<IngestOutcome, 'verdicts'>;
@@ -247,7 +245,6 @@ export class Router {
       untilMs: this.#clock.monotonicMs() + routeDeadlineMs,
       isHeld: false,
       mayBeStored: isRepeated,
-      stream: 0,
     };
   }
 
@@ -267,7 +264,6 @@ export class Router {
         }
         return await this.#writeRemote(shard, batch, options, attempts);
       } catch (error) {
-        this.#sent.end(shard, attempts.stream);
         if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
           throw error;
         // The next attempt includes the series' labels.
@@ -321,18 +317,15 @@ export class Router {
     }
   }
 
-  /** May throw. */
-  #writeRemote(
+  async #writeRemote(
     shard: number,
     batch: WriteBatch,
     options: RouteOptions,
-    attempts: Attempts,
+    { mayBeStored }: Attempts,
   ): Promise<AppendOutcome> {
-    const { mayBeStored } = attempts;
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { handOverEpoch, isPromised = false } = options;
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options, this.#view.format);
-    attempts.stream = stream;
     const write = {
       shard,
       batch: handOverEpoch === undefined ? bytes : compressSamples(bytes),
@@ -342,7 +335,12 @@ export class Router {
       lastDeletion: lastDeletionOf(options, mayBeStored),
       isPromised,
     };
-    return this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
+    try {
+      return await this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
+    } catch (error) {
+      this.#sent.end(shard, stream);
+      throw error;
+    }
   }
 }
 

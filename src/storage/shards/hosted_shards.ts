@@ -121,7 +121,7 @@ export class HostedShards {
   readonly #unopenedCount: Gauge;
   /** Cached, because queries pass the same shard lists until the next table. */
   readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
-  readonly pastChanges: PastChanges = new PastChanges();
+  readonly #pastChanges = new PastChanges();
   readonly #groups: ShardGroups;
   /** For the whole cluster, as the control thread last reported it. */
   unevenRetention: readonly UnevenRetention[] = [];
@@ -184,7 +184,7 @@ export class HostedShards {
       isLeftover: (shard) => layout.hasLeftovers === true && storeOfShard(shard, layout) !== store,
       reserve: this.#options.reserve,
       quotas: this.#options.quotas,
-      pastChanges: this.pastChanges,
+      pastChanges: this.#pastChanges,
       ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
       fsync,
@@ -341,11 +341,6 @@ export class HostedShards {
     return hosted;
   }
 
-  /** Undefined unless `host` would resolve at once. */
-  ifOpen(shard: number): HostedShard | undefined {
-    return this.#shards.get(shard);
-  }
-
   async #open(shard: number): Promise<void> {
     const directory = this.#directories.get(storeOfShard(shard, this.#options.layout));
     if (directory === undefined) throw new RangeError(`shard ${shard} belongs to another worker`);
@@ -481,7 +476,7 @@ export class HostedShards {
       else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
     }
     const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
-    return { stores, unopened, pastChanges: this.pastChanges, groups: this.#groups, onRead };
+    return { stores, unopened, pastChanges: this.#pastChanges, groups: this.#groups, onRead };
   }
 
   /** Retries the shards that could not be opened. */

@@ -50,7 +50,6 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
   const hosted = {
     isMine: () => true,
     host: async () => ({ actor: { ask }, store }),
-    ifOpen: () => undefined,
     store: () => store,
   } as unknown as HostedShards;
   const peers = { append: (_: string, one: ShardBatch) => received.append(one) } as unknown as PeerChannel;

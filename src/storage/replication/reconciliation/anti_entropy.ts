@@ -11,7 +11,7 @@ import {
   type Random,
   type Registry,
 } from '../../../lib/base/index.ts';
-import { changedSince, descendantsOf } from '../../../lib/model/index.ts';
+import { descendantsOf } from '../../../lib/model/index.ts';
 import {
   compressSamples,
   type HostedShards,
@@ -34,8 +34,6 @@ const periodicPerTickMax = 2;
 const retryMs = { periodic: 30_000, deletion: 10_000 } as const;
 /** After this many attempts, remaining differences wait for the next trigger. */
 const attemptsMax = 20;
-/** So many of them may be skipped while the range is still being written. */
-const skippedAttemptsMax = 10;
 const jobsPerShardMax = 8;
 /** A replica may have to decode a day of samples, or to send its block. */
 const requestDeadlineMs = 120_000;
@@ -47,14 +45,11 @@ interface Job {
   readonly reconciliation: Reconciliation;
   attempts: number;
   dueMs: number;
-  /** The sequence number of the worker's past changes after the last attempt, or when the job was added. */
-  seenChange: number;
 }
 
 export interface AntiEntropyDeps
   extends Pick<ReconciliationDeps, 'view' | 'router' | 'shareBlock' | 'clock'> {
-  readonly hosted: ReconciliationDeps['hosted'] &
-    Pick<HostedShards, 'hosted' | 'isMine' | 'pastChanges' | 'splits'>;
+  readonly hosted: ReconciliationDeps['hosted'] & Pick<HostedShards, 'hosted' | 'isMine' | 'splits'>;
   readonly peers: Pick<PeerChannel, 'execute'>;
   readonly random: Random;
   readonly log: Logger;
@@ -163,8 +158,7 @@ export class AntiEntropy {
       job.trigger === 'periodic' ? view.owns(shard) : entry !== undefined && isListed(entry, view.self);
     const failed = (error: unknown): void =>
       log.debug({ shard, err: errorText(error) }, 'Failed to reconcile the replicas of a shard; retrying');
-    const result = isWanted ? await this.#compare(job).catch(failed) : 'equal';
-    job.seenChange = this.#deps.hosted.pastChanges.sequence;
+    const result = isWanted ? await job.reconciliation.attempt().catch(failed) : 'equal';
     if (result !== 'blocked') job.attempts++;
     job.dueMs = clock.monotonicMs() + retryMs[job.trigger];
     if (result === 'equal' || result === 'partial' || job.attempts >= attemptsMax) this.#jobs.delete(job);
@@ -173,21 +167,13 @@ export class AntiEntropy {
       this.#jobs.add({ ...job, reconciliation: this.reconciliation(shard, job.range, job.trigger) });
   }
 
-  /** While a sender's backlog arrives, a comparison would decode the head only to find the writes in flight. */
-  async #compare(job: Job): ReturnType<Reconciliation['attempt']> {
-    const isChanging = changedSince(this.#deps.hosted.pastChanges, job.seenChange) <= job.range.toMs;
-    const isSkipped = isChanging && job.trigger === 'periodic' && job.attempts < skippedAttemptsMax;
-    return isSkipped ? 'different' : job.reconciliation.attempt();
-  }
-
   #add(trigger: Job['trigger'], shard: number, range: TimeRange): void {
     const same = [...this.#jobs].filter(
       (job) => job.reconciliation.shard === shard && job.trigger === trigger,
     );
     if (same.length >= jobsPerShardMax) this.#jobs.delete(same[0] as Job);
     const reconciliation = this.reconciliation(shard, range, trigger);
-    const seenChange = this.#deps.hosted.pastChanges.sequence;
-    this.#jobs.add({ trigger, shard, reconciliation, range, attempts: 0, dueMs: 0, seenChange });
+    this.#jobs.add({ trigger, shard, reconciliation, range, attempts: 0, dueMs: 0 });
   }
 
   /** Merges the range into the shard's single deletion job, so that many deletions cost one comparison. */

@@ -8,7 +8,6 @@ import {
   Labels,
   Matcher,
   MatchType,
-  PastChanges,
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
@@ -42,7 +41,6 @@ const pageOffsets = (file: Uint8Array): number[] => offsetsOf(file)[0].filter((_
 class Node {
   readonly disk = new MemoryDisk();
   readonly registry = new Registry();
-  readonly pastChanges = new PastChanges();
   readonly view: ClusterView;
   readonly deletions03 = { deletedAtMs: Number.NEGATIVE_INFINITY };
   retainedFromMs = Number.NEGATIVE_INFINITY;
@@ -96,7 +94,7 @@ class Pair {
       const { openEngine } = node.disk;
       const directory = await openStoreDirectory(
         'store',
-        storeOptions({ openEngine, retentionMs: 0, clock: pair.clock, pastChanges: node.pastChanges }),
+        storeOptions({ openEngine, retentionMs: 0, clock: pair.clock }),
       );
       node.directory = directory;
       node.store = await directory.openShard(0);
@@ -141,7 +139,6 @@ class Pair {
         store: () => node.store,
         retainedFromMs: async () => node.retainedFromMs,
         deletions03,
-        pastChanges: node.pastChanges,
       },
       router: { write: (_, batch, options) => this.#write(batch, options?.handOverEpoch ?? 0) },
       peers: { execute: async ({ kind, payload }) => [await this.#respond(other, kind, payload)] },
@@ -410,21 +407,6 @@ test('the owner reconciles each quarter of an hour once, five minutes after its 
   pair.requests = 0;
   await pair.tick(3600);
   assert.equal(pair.requests, 4);
-});
-
-test('a range that a sender is still filling is compared when that ends, or after five minutes', async () => {
-  const comparedAfterSeconds = async (ageMs: number, writeSeconds: number) => {
-    const pair = await Pair.open();
-    let second = 0;
-    for (; pair.requests === 0 && second < 600; second++) {
-      if (second < writeSeconds) await pair.a.append(batchOf(extra(nowMs - ageMs + second + 1)));
-      await pair.tick(1);
-    }
-    return second;
-  };
-  assert.equal(await comparedAfterSeconds(10 * minuteMs, 600), 2);
-  assert.equal(await comparedAfterSeconds(hourMs, 50), 92);
-  assert.equal(await comparedAfterSeconds(hourMs, 600), 302);
 });
 
 const historyFromMs = beginMs - 60 * dayMs;
