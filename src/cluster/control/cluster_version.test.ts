@@ -29,7 +29,7 @@ test('the common version counts live nodes, voters, and members that are down un
   assert.equal(common({ a: 5, b: 5, joining: 4 }), 4);
   assert.equal(common({ a: 5 }), 5, 'b went down after its upgrade');
   assert.equal(common({ a: 5 }, members, ['a', 'unseen']), 4);
-  assert.equal(common({ a: 9, b: 9 }), 5, 'never beyond this release');
+  assert.equal(common({ a: 9, b: 9 }), 6, 'never beyond this release');
 });
 
 test('the version never goes back, and a snapshot keeps it', () => {
