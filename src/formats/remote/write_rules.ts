@@ -47,7 +47,9 @@ export function admission({ scope, tenant, replicaLabel, relabeling }: WriteRule
       // Relabeling can read the tenant, but cannot move a series out of it.
       if (tenant !== undefined) builder.set(tenant.label, tenant.value);
     }
-    if (replicaLabel !== undefined) builder.delete(replicaLabel).set(senderLabel, sent.get(replicaLabel));
+    // Relabeling can supply the replica label. If it drops the label, the senders must still be told apart.
+    if (replicaLabel !== undefined)
+      builder.set(senderLabel, builder.get(replicaLabel) || sent.get(replicaLabel)).delete(replicaLabel);
     const labels = builder.labels();
     return isInScope?.(labels) === false ? refusal : labels;
   };

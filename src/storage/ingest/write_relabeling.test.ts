@@ -147,3 +147,18 @@ test('dropped histograms and exemplars are counted apart, and a classic histogra
     assert.deepEqual([relabeled?.dropped.floats, ...stored.splice(0)], [2, 'h_sum=5', 'h_count=3']);
   }
 });
+
+test('redundant senders stay apart whether relabeling supplies or drops their replica label', async () => {
+  const { writes, stored } = newWorker();
+  const dropped = '{regex: prometheus_replica, action: labeldrop}';
+  const sent = ['a', 'b'].map((prometheus_replica) => ({ __name__: 'm', prometheus_replica }));
+  for (const write of [protocols['remote write 1.0'], protocols['remote write 2.0']])
+    for (const [replicaLabel, rules] of [
+      ['replica', `{source_labels: [prometheus_replica], target_label: replica}, ${dropped}`],
+      ['prometheus_replica', dropped],
+      ['prometheus_replica', '{target_label: __torchring_sender__, replacement: forged}'],
+    ] as const) {
+      await write(writes, sent, { ...relabeling(rules), replicaLabel });
+      assert.deepEqual(stored.splice(0), ['m,a=0', 'm,b=1'], rules);
+    }
+});
