@@ -3,7 +3,12 @@ import test from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { CodedError, systemClock } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
-import { type ChannelRequest, encodeShardBatch, requestKinds, type ShardBatch } from '../../lib/rpc/index.ts';
+import {
+  type ChannelRequest,
+  requestKinds,
+  type ShardBatch,
+  ShardBatchesWriter,
+} from '../../lib/rpc/index.ts';
 import { TestInbox } from '../../lib/runtime/testing/index.ts';
 import { noTracer } from '../../lib/tracing/index.ts';
 import { type ControlMessage, noteUnlistedCall, PeerChannel } from '../../storage/shards/index.ts';
@@ -40,8 +45,10 @@ test('what an owner stores without a quorum does not count for a sender that has
   const serve = serverOf({ view, received: { append } });
   const batch = new Uint8Array();
   const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, batch, placedSince: 0, isPromised: true };
-  const send = (hasQuorum: boolean) =>
-    serve({ kind: requestKinds.append, payload: encodeShardBatch(write), hasQuorum });
+  const batches = new ShardBatchesWriter();
+  batches.add(write);
+  const payload = batches.finish();
+  const send = (hasQuorum: boolean) => serve({ kind: requestKinds.appends, payload, hasQuorum });
   await assert.rejects(send(true), /a has no quorum/);
   await assert.rejects(send(true), /a has no quorum/);
   assert.equal(appends, 1, 'the quorum was lost during the first, and the second is not attempted');
@@ -70,9 +77,9 @@ test('the parts of a write for one node are one request, and each has its own ou
     ).flat();
   };
   const client = { request };
-  const write = (format: string) => {
+  const write = () => {
     const peers = new PeerChannel(
-      { format, hasQuorum: true, deletions: { last: 3 } } as never,
+      { hasQuorum: true, deletions: { last: 3 } } as never,
       { to: () => client } as never,
       noTracer,
     );
@@ -85,11 +92,11 @@ test('the parts of a write for one node are one request, and each has its own ou
     );
     return Promise.all(outcomes);
   };
-  for (const format of ['0.6', '0.5']) assert.deepEqual(await write(format), ['1 1,7', 'not_owner', '4 4,7']);
-  assert.deepEqual(kinds, ['appends', 'append', 'append', 'append']);
-  assert.deepEqual([...known], [3, undefined], 'release 0.5.0 does not send its last deletion');
+  assert.deepEqual(await write(), ['1 1,7', 'not_owner', '4 4,7']);
+  assert.deepEqual(kinds, ['appends']);
+  assert.deepEqual([...known], [3]);
   view.isProvisional = true;
-  assert.deepEqual(await write('0.6'), Array(3).fill('shard_unavailable'));
+  assert.deepEqual(await write(), Array(3).fill('shard_unavailable'));
 });
 
 test('frames of an owner without a quorum are acknowledged only after the node has noted them', async () => {

@@ -3,10 +3,8 @@ import { type Clock, CodedError, Pace } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
   type ChannelRequest,
-  decodeShardBatch,
   decodeShardBatches,
   encodeAppendResults,
-  encodeOutcome,
   type RequestContext,
   requestKinds,
 } from '../../lib/rpc/index.ts';
@@ -80,14 +78,10 @@ export class PeerRequests {
   }
 
   #handle(request: ChannelRequest, context: RequestContext): Promise<Uint8Array> {
-    const { deletionFence, compare, executions, received } = this.#parts;
+    const { deletionFence, compare, executions } = this.#parts;
     switch (request.kind) {
       case requestKinds.appends:
         return this.#fenced(request, () => this.#append(request));
-      case requestKinds.append:
-        return this.#fenced(request, () =>
-          received.append(decodeShardBatch(request.payload)).then(encodeOutcome),
-        );
       case requestKinds.replicate:
         return this.#replicate(request);
       case requestKinds.probe:

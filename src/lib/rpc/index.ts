@@ -18,7 +18,6 @@ export {
   type ShardBatch,
   ShardBatchesWriter,
 } from './channel/write_codec.ts';
-export { decodeOutcome, decodeShardBatch, encodeOutcome, encodeShardBatch } from './compat/append_0_5.ts';
 export {
   ClusterFormatError,
   ClusterOptionError,

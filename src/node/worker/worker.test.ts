@@ -29,11 +29,13 @@ import {
   ChannelClient,
   type ChannelRequest,
   ChannelServer,
-  encodeShardBatch,
+  decodeAppendResults,
   type Pipe,
   portPipe,
   requestKinds,
   type Serve,
+  type ShardBatch,
+  ShardBatchesWriter,
 } from '../../lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../lib/runtime/index.ts';
 import { lookupCall, type QuerySpec, queryCall, type ResponseMessage } from '../../query/serving/index.ts';
@@ -249,17 +251,20 @@ test('acknowledged samples and staleness markers survive a restart', async () =>
   });
 });
 
+async function appendTo(node: Node, write: ShardBatch): Promise<void> {
+  const batches = new ShardBatchesWriter();
+  batches.add(write);
+  const request = { kind: requestKinds.appends, shards: batches.shards, payload: batches.finish() };
+  const [result] = decodeAppendResults(await node.request(request), 1);
+  if (result instanceof Error) throw result;
+}
+
 test('a worker without a shard table responds "unavailable" rather than empty, and refuses appends', async () => {
   await withNode(async (node) => {
     await assert.rejects(node.query('up'), { code: 'shard_unavailable' });
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
     const write = { epoch: 1, bypassOutOfOrder: false, placedSince: 0, isPromised: false, batch };
-    const append = (shard: number): Promise<unknown> =>
-      node.request({
-        kind: requestKinds.append,
-        shards: [shard],
-        payload: encodeShardBatch({ shard, ...write }),
-      });
+    const append = (shard: number): Promise<unknown> => appendTo(node, { shard, ...write });
     await assert.rejects(append(0), { code: 'not_owner' });
     await assert.rejects(append(8), { code: 'unknown_shard' });
   });
@@ -305,8 +310,7 @@ test('a batch with newer placement rules is accepted only once they are known he
     node.own(() => 'a');
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
     const write = { shard: 0, epoch: 1, bypassOutOfOrder: false, batch, placedSince: 2, isPromised: false };
-    const append = () =>
-      node.request({ kind: requestKinds.append, shards: [0], payload: encodeShardBatch(write) });
+    const append = () => appendTo(node, write);
     await assert.rejects(append(), { code: 'shard_unavailable' });
     node.place('path');
     await append();

@@ -325,7 +325,7 @@ export class Router {
   ): Promise<AppendOutcome> {
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { handOverEpoch, isPromised = false } = options;
-    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options, this.#view.format);
+    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
     const write = {
       shard,
       batch: handOverEpoch === undefined ? bytes : compressSamples(bytes),

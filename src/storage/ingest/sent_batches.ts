@@ -8,7 +8,7 @@
  * sends the labels again.
  */
 import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../../lib/base/index.ts';
-import { type DataFormat, decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
+import { decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
 import { actorErrorCodes } from '../shards/index.ts';
 import { type ReplicaBatch, ReplicaBatches, SentRecords } from '../tsdb/index.ts';
 
@@ -65,7 +65,6 @@ export class SentBatches {
     batch: WriteBatch,
     isRepeated = false,
     { hasSenders = false, isRuleResult = false, isLate = false }: Origin = {},
-    format?: DataFormat,
   ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(shard);
@@ -83,7 +82,7 @@ export class SentBatches {
       (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0) | (isLate ? lateFlag : 0);
     writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | origin);
     try {
-      this.#records.write(writer, batch, stream.number, format);
+      this.#records.write(writer, batch, stream.number);
     } catch (error) {
       this.end(shard, stream.number);
       throw error;

@@ -75,15 +75,9 @@ export class InboundStream {
   }
 
   #takeRecord(frame: ReplicaFrame, index: number): Promise<unknown> {
-    const { view, clock } = this.#deps;
     try {
       const record = this.batches.batchOf(decompressSamples(frame.bytes));
-      const isTrusted =
-        !this.#isHandoff && this.#isNext(index) && (frame.lastDeletion ?? 0) >= view.deletions.last;
-      const followed = isTrusted ? this.#store.follow(record, originOf(frame), clock.nowMs()) : undefined;
-      if (followed !== undefined) this.applied++;
-      const stored =
-        followed ?? this.#append(record.batch, record.epoch, frame, this.#turnOf(index), record.encoded);
+      const stored = this.#append(record.batch, record.epoch, frame, this.#turnOf(index), record.encoded);
       // The store is done with the columns of a replica's record once they are in the head.
       if (this.applied > index) record.release();
       return stored;

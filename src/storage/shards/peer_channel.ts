@@ -1,12 +1,6 @@
 /** How a worker reaches shards that it does not host, for writes, replication and queries. */
 import { CodedError } from '../../lib/base/index.ts';
-import {
-  type ChannelRequest,
-  decodeOutcome,
-  encodeShardBatch,
-  requestKinds,
-  type ShardBatch,
-} from '../../lib/rpc/index.ts';
+import { type ChannelRequest, requestKinds, type ShardBatch } from '../../lib/rpc/index.ts';
 import { type Tracer, traced } from '../../lib/tracing/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { AppendRequests, type RequestTerms } from './append_requests.ts';
@@ -44,17 +38,7 @@ export class PeerChannel {
   append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
     const { shard } = write;
     if (owner === '') throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no owner yet`);
-    const client = this.#connections.to(owner, shard);
-    if (this.#view.format !== '0.5') return this.#appends.add(client, write, this.#terms());
-    return client
-      .request({
-        ...this.#terms(),
-        kind: requestKinds.append,
-        shards: [shard],
-        payload: encodeShardBatch(write),
-        isUrgent: true,
-      })
-      .then(([outcome = new Uint8Array()]) => decodeOutcome(outcome));
+    return this.#appends.add(this.#connections.to(owner, shard), write, this.#terms());
   }
 
   /**
@@ -135,7 +119,7 @@ export class PeerChannel {
     const others = view.live.filter(
       (id) => id !== nodeId && id !== view.self && !view.isDemoted(id) && view.listenersOf(id)?.ports.length,
     );
-    if (others.length === 0 || !view.hasVersion('0.6')) return true;
+    if (others.length === 0) return true;
     return Promise.any(others.slice(0, 3).map((id) => this.echo(id, 0, thirdNodeDeadlineMs))).then(
       () => true,
       () => false,

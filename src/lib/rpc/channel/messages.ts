@@ -14,17 +14,15 @@ export const messageTypes = {
 
 /** The kinds of requests that the transport's own layers know. Other modules define theirs. */
 export const requestKinds = {
-  /** To a worker: batches for the shards that it owns. Requires cluster version 0.6. */
+  /** To a worker: batches for the shards that it owns. */
   appends: 'appends',
-  /** One such batch, to and from release 0.5.0. */
-  append: 'append',
   /** To a worker: WAL records and blocks for replicas. */
   replicate: 'replicate',
-  /** To a worker: compares the stamps of replicas. Requires cluster version 0.5. */
+  /** To a worker: compares the stamps of replicas. */
   probe: 'probe',
   /** To a control thread: a call, as JSON. */
   call: 'call',
-  /** To a worker: returns the payload. Requires cluster version 0.6. */
+  /** To a worker: returns the payload. */
   echo: 'echo',
   /** To a control thread: does nothing. */
   ping: 'ping',

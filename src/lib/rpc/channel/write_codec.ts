@@ -54,13 +54,12 @@ export class ShardBatchesWriter {
 export function decodeShardBatches(payload: Uint8Array): ShardBatch[] {
   return decoded(payload, (reader) => {
     const batches: ShardBatch[] = [];
-    const readBatch = (): Uint8Array => reader.block();
-    while (reader.remaining > 0) batches.push(readShardBatch(reader, readBatch));
+    while (reader.remaining > 0) batches.push(readShardBatch(reader));
     return batches;
   });
 }
 
-export function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
+function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
   into.u8(
     (one.bypassOutOfOrder ? bypassFlag : 0) |
       (one.isPromised ? promiseFlag : 0) |
@@ -72,7 +71,7 @@ export function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
   if (one.lastDeletion !== undefined) into.varint(one.lastDeletion);
 }
 
-export function readShardBatch(reader: ByteReader, readBatch: () => Uint8Array): ShardBatch {
+function readShardBatch(reader: ByteReader): ShardBatch {
   const flags = reader.u8();
   return {
     shard: reader.varint(),
@@ -81,12 +80,12 @@ export function readShardBatch(reader: ByteReader, readBatch: () => Uint8Array):
     bypassOutOfOrder: (flags & bypassFlag) !== 0,
     isPromised: (flags & promiseFlag) !== 0,
     lastDeletion: (flags & deletionFlag) === 0 ? undefined : reader.varint(),
-    batch: readBatch(),
+    batch: reader.block(),
   };
 }
 
 /** The store's `AppendOutcome`. */
-export interface AppendOutcome {
+interface AppendOutcome {
   appended: number;
   duplicates: number;
   outOfOrder: number;
@@ -136,10 +135,9 @@ export function decodeAppendResults(
   const results = new Array<AppendOutcome | CodedError | undefined>(count).fill(undefined);
   for (const response of responses) {
     decoded(response, (reader) => {
-      const readLength = (): number => reader.varint();
       for (let part = 0; part < count; part++) {
         const kind = reader.u8();
-        if (kind === resultKinds.outcome) results[part] = readOutcome(reader, readLength);
+        if (kind === resultKinds.outcome) results[part] = readOutcome(reader);
         else if (kind === resultKinds.failure)
           results[part] = new TransportError(reader.text(), reader.text());
         else if (kind !== resultKinds.skipped) throw new ByteFormatError(`unknown kind of result ${kind}`);
@@ -152,7 +150,7 @@ export function decodeAppendResults(
 }
 
 /** Writes all but the verdicts. */
-export function writeOutcome(into: ByteWriter, outcome: AppendOutcome): void {
+function writeOutcome(into: ByteWriter, outcome: AppendOutcome): void {
   into.varint(outcome.appended);
   into.varint(outcome.duplicates);
   into.varint(outcome.outOfOrder);
@@ -165,7 +163,7 @@ export function writeOutcome(into: ByteWriter, outcome: AppendOutcome): void {
   into.text(outcome.firstError ?? '');
 }
 
-export function readOutcome(reader: ByteReader, readVerdictCount: () => number): AppendOutcome {
+function readOutcome(reader: ByteReader): AppendOutcome {
   const outcome: AppendOutcome = {
     appended: reader.varint(),
     duplicates: reader.varint(),
@@ -179,12 +177,12 @@ export function readOutcome(reader: ByteReader, readVerdictCount: () => number):
   };
   const firstError = reader.text();
   if (firstError !== '') outcome.firstError = firstError;
-  const verdicts = readVerdictCount();
+  const verdicts = reader.varint();
   if (verdicts > 0) outcome.verdicts = reader.raw(verdicts).slice();
   return outcome;
 }
 
-export function decoded<T>(payload: Uint8Array, read: (reader: ByteReader) => T): T {
+function decoded<T>(payload: Uint8Array, read: (reader: ByteReader) => T): T {
   try {
     return read(new ByteReader(payload));
   } catch (cause) {

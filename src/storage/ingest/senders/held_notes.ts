@@ -4,7 +4,6 @@
  */
 import {
   type BatchMetadata,
-  type DataFormat,
   decodeWriteBatch,
   encodeWriteBatch,
   Labels,
@@ -63,11 +62,7 @@ export class HeldNote<Series extends { readonly labels: Labels }> {
   }
 
   /** Deletions after `lastDeletion` will apply to the samples. */
-  encode(
-    { values, histograms, startTimes }: WriteBatch,
-    lastDeletion: number,
-    format?: DataFormat,
-  ): BatchMetadata {
+  encode({ values, histograms, startTimes }: WriteBatch, lastDeletion: number): BatchMetadata {
     const builder = new WriteBatchBuilder();
     for (const [at, source] of this.#sources.splice(0).entries()) {
       const [{ labels }, timeMs] = [this.series[at] as Series, this.times[at] as number];
@@ -75,9 +70,7 @@ export class HeldNote<Series extends { readonly labels: Labels }> {
       if (histogram) builder.addHistogram(labels, timeMs, histogram, startTimes?.[source]);
       else builder.addFrom(labels, timeMs, values, source, startTimes?.[source]);
     }
-    const samples = Buffer.from(compressSamples(encodeWriteBatch(builder.finish(), format))).toString(
-      'base64',
-    );
+    const samples = Buffer.from(compressSamples(encodeWriteBatch(builder.finish()))).toString('base64');
     const fields: Fields = { sender: this.sender, lastDeletion, samples };
     return { metric: this.name, type: '', unit: '', help: JSON.stringify(fields) };
   }

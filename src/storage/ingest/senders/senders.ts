@@ -95,7 +95,6 @@ export class Senders {
         lastDeletion: () => store.bySeries.lastDeletion,
         lastDeletionNumber: () => this.#view.deletions.appliedTo(store),
         deletions: () => this.#view.deletions.after(0),
-        format: () => this.#view.format,
         newNoteId: () => `${this.#deps.clock.nowMs()}/${this.#view.self}/${this.#notes++}`,
       },
       this.#view.policy.tenants?.label,

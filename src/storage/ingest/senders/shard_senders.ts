@@ -4,7 +4,6 @@
  */
 import { CodedError } from '../../../lib/base/index.ts';
 import {
-  type DataFormat,
   type LabelSets,
   type Labels,
   matchesAll,
@@ -71,7 +70,6 @@ interface Stored {
   readonly lastDeletion: () => DeletionCursor;
   readonly lastDeletionNumber: () => number;
   readonly deletions?: () => readonly DeletedRange[];
-  readonly format?: () => DataFormat;
   readonly newNoteId: () => string;
 }
 
@@ -394,7 +392,7 @@ export class ShardSenders {
     };
     const metadata = [...(batch.metadata ?? [])];
     for (const note of notes.values()) {
-      metadata.push(note.encode(batch, this.#stored.lastDeletionNumber(), this.#stored.format?.()));
+      metadata.push(note.encode(batch, this.#stored.lastDeletionNumber()));
       this.#notes.add(note);
     }
     for (const exemplar of batch.exemplars ?? []) {

@@ -74,13 +74,7 @@ export class OutboundStream {
 
   batch(batch: ExportedBatch, lastDeletion: number): void {
     this.samples += batch.refs.length;
-    this.#add(
-      'batch',
-      compressSamples(encodeWriteBatch(batch, this.#store.syncSource.format)),
-      lastDeletion,
-      undefined,
-      batch.epoch,
-    );
+    this.#add('batch', compressSamples(encodeWriteBatch(batch)), lastDeletion, undefined, batch.epoch);
   }
 
   blockMark({ fromMs, toMs }: TimeRange, stamp?: Stamp): void {

@@ -21,7 +21,6 @@ import type { SeriesReads } from './read/series_reads.ts';
 import type { LabelSource } from './read/shard_labels.ts';
 import type { SelectOptions } from './read/shard_queries.ts';
 import type { ShardSlicer } from './read/shard_slices.ts';
-import type { ReplicaBatch } from './replica/replica_batches.ts';
 import type { Replicate } from './replica/replicate.ts';
 import type { ShardScan } from './replica/shard_scan.ts';
 import type { SyncSource } from './replica/sync_source.ts';
@@ -157,11 +156,6 @@ export interface ShardStore {
    * `origin`, `onAdmitted` and `earlierTotals` need a single batch.
    */
   appendAll(batches: readonly WriteBatch[], options: AppendOptions): Promise<AppendOutcome[]>;
-  /**
-   * Stores a plain record of the owner before it returns, and resolves when that is in the WAL. Throws StoreError. Undefined,
-   * without any change, if the record has to go through `append`.
-   */
-  follow(record: ReplicaBatch, origin: ForeignOrigin, nowMs: number): Promise<unknown> | undefined;
   /**
    * From now on `replicate` gets a copy of each sample record, in WAL order and in the format of
    * docs/formats/wal-frame.md without its frame, and `append` waits for its result. Samples that a batch repeats are

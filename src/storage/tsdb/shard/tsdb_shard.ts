@@ -13,10 +13,10 @@ import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
 import { storagePace } from '../block/pace.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { Entry } from '../engine.ts';
-import { StoreError, splitError, storeErrorCodes } from '../errors.ts';
+import { splitError } from '../errors.ts';
 import { type EncodedColumns, encodeSamples, type SampleParts } from '../wal/record.ts';
 import type { ShardWal } from '../wal/shard_wal.ts';
-import type { ForeignOrigin, RecordOrigin } from '../wal/stamp_log.ts';
+import type { RecordOrigin } from '../wal/stamp_log.ts';
 import { Changes } from './changes.ts';
 import {
   assertRoomForTombstones,
@@ -32,7 +32,6 @@ import { keptFromMs, labelSourceOf, type SelectOptions, seriesOfShard } from './
 import { ShardSlicer } from './read/shard_slices.ts';
 import { statsOfShard } from './read/shard_stats.ts';
 import { receiveBlock } from './replica/received_blocks.ts';
-import type { ReplicaBatch } from './replica/replica_batches.ts';
 import type { Replicate } from './replica/replicate.ts';
 import { ShardScan } from './replica/shard_scan.ts';
 import { SyncSource } from './replica/sync_source.ts';
@@ -49,7 +48,7 @@ import { hasDeltas, withTotals } from './write/delta_totals.ts';
 import { acceptFlushedRetry } from './write/flushed_retries.ts';
 import { type ShardObserver, withNotes } from './write/observer.ts';
 import { ShardWriter } from './write/shard_writer.ts';
-import { type AppendOutcome, emptyOutcome } from './write/verdicts.ts';
+import type { AppendOutcome } from './write/verdicts.ts';
 
 /** Compactions of one shard in one round of maintenance. */
 const compactionsMax = 4;
@@ -268,44 +267,6 @@ export class TsdbShard implements ShardStore {
     this.#counts.appended(retried, batch);
     if (retried !== outcome) await this.#writer.repeat(batch, retried, isBulk);
     return retried;
-  }
-
-  follow(
-    { batch, epoch, newestMs, isPlain, encoded }: ReplicaBatch,
-    origin: ForeignOrigin,
-    nowMs: number,
-  ): Promise<unknown> | undefined {
-    const { admission, commit } = this.#deps;
-    const isOwner = this.#writer.replicate !== undefined || this.observer !== undefined;
-    if (!isPlain || isOwner || this.#writer.isEraseDue || this.#time.isOverfull()) return undefined;
-    const options = { epoch, nowMs, isReplica: true };
-    const rules = this.#time.admitRules(options);
-    const oldestMs = oldestOf(batch.timestamps);
-    if (oldestMs < rules.floorMs) return undefined;
-    commit.assertHasRoom();
-    this.#writer.assertWritable();
-    const count = admission.follow(this.shard, batch, epoch);
-    if (count === 0) return undefined;
-    const rest = count < batch.refs.length ? admission.admit(this.#place, [batch], rules, count) : undefined;
-    const outcome = rest?.outcomes[0] ?? emptyOutcome();
-    if (rest === undefined) outcome.appended = count;
-    const parts = rest?.parts ?? {
-      epoch,
-      newSeries: [],
-      count,
-      ids: admission.ids,
-      times: batch.timestamps,
-      values: batch.values,
-    };
-    this.#counts.appended(outcome, batch);
-    this.#noteAdmitted(outcome.appended, oldestMs, nowMs);
-    const logged = this.syncTarget.toLog(parts, origin, outcome);
-    assert(logged !== undefined, 'followed samples are logged');
-    const written = this.#log(logged, newestMs, options, rest === undefined ? encoded : undefined);
-    const throttled = this.#maintainIfDue(nowMs);
-    if (outcome.limited === 0) return throttled === undefined ? written : written.then(() => throttled);
-    written.catch(() => undefined);
-    throw new StoreError(storeErrorCodes.overloaded, `there is no room for ${outcome.limited} samples`);
   }
 
   /** While flushing is behind, returns a delay for the acknowledgement. Delaying the append itself would reorder samples. */

@@ -77,13 +77,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 async function follow(owner: ShardStore, replica: ShardStore, nowMs: () => number): Promise<void> {
   const batches = new ReplicaBatches();
   const take = async (record: Uint8Array): Promise<void> => {
-    const read = batches.batchOf(record);
-    const followed = replica.follow(read, {}, nowMs());
-    if (followed !== undefined) {
-      read.release();
-      return void (await followed);
-    }
-    const { batch, epoch, encoded } = read;
+    const { batch, epoch, encoded } = batches.batchOf(record);
     const outcome = await replica.append(batch, { epoch, nowMs: nowMs(), isReplica: true, encoded });
     assert.equal(outcome.firstError, undefined);
   };
@@ -392,17 +386,13 @@ test('a follower logs the columns that it gets under its own series IDs, also wh
     Array.from({ length: 100 }, (_, i) => [{ __name__: `m${i}` }, beginMs + timeOf(i), i + timeOf(i)]);
   await follower.append(batchOf(...scrape(() => 0).reverse()), at);
   const batches = new ReplicaBatches();
-  const wereFollowed: boolean[] = [];
   owner.setReplicator(async (record) => {
     const read = batches.batchOf(record);
-    const followed = follower.follow(read, {}, beginMs);
-    wereFollowed.push(followed !== undefined);
-    await (followed ?? follower.append(read.batch, { ...at, isReplica: true, encoded: read.encoded }));
+    await follower.append(read.batch, { ...at, isReplica: true, encoded: read.encoded });
     read.release();
   });
   for (const timeOf of [() => 0, (i: number) => 10 + (i >> 4), (i: number) => (i === 50 ? 5 : 30), () => 2])
     await owner.append(batchOf(...scrape(timeOf)), at);
-  assert.deepEqual(wereFollowed, [false, true, true, false]);
   const all = async (store: ShardStore) => printColumns(await store.select([], 0, Infinity));
   assert.deepEqual(await all(follower), await all(owner));
   await followers.close();

@@ -20,12 +20,9 @@ const spareReaders: { readonly reader: RecordReader; readonly capacity: number }
 const spareSamplesMax = 1 << 18;
 let spareSamples = 0;
 
-export interface ReplicaBatch {
+interface ReplicaBatch {
   readonly batch: WriteBatch;
   readonly epoch: number;
-  readonly newestMs: number;
-  /** It has floats and nothing else, and defines no series. */
-  readonly isPlain: boolean;
   readonly encoded: EncodedColumns | undefined;
   /** Lets a later record overwrite the batch's columns, which saves allocating them. Call it once at most. */
   readonly release: () => void;
@@ -63,8 +60,6 @@ export class ReplicaBatches {
       return {
         batch: this.#batch(parts),
         epoch: parts.epoch,
-        newestMs: parts.newestMs,
-        isPlain: isPlain(parts),
         encoded,
         release: () => release(reader, parts),
       };
@@ -146,12 +141,6 @@ export class ReplicaBatches {
     return place;
   }
 }
-
-const isPlain = ({ columns, definitions, exemplars, metadata }: SamplesRecord): boolean =>
-  columns.count > 0 &&
-  columns.histograms === undefined &&
-  columns.startTimes === undefined &&
-  definitions.length + exemplars.length + metadata.length === 0;
 
 function release(reader: RecordReader, { columns }: SamplesRecord): void {
   const capacity = columns.ids.length;

@@ -4,12 +4,7 @@
  * are kept in WriteBatch.storeRefs, since a series is either stored here or sent away.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  type Labels,
-  uncachedStoreRef,
-  type WriteBatch,
-} from '../../../../lib/model/index.ts';
+import { type Labels, uncachedStoreRef, type WriteBatch } from '../../../../lib/model/index.ts';
 import { encodeSamples, type NewSeries } from '../../wal/record.ts';
 import { assertConsistent } from '../write/batch_checks.ts';
 
@@ -35,7 +30,7 @@ export class SentRecords {
    * Appends the batch as a record of that stream, and notes in its `storeRefs` what the series are called. Returns how many
    * series it defines. Throws StoreError (`bad_batch`) for what no store would take, and has written nothing then.
    */
-  write(into: ByteWriter, batch: WriteBatch, stream: number, format?: DataFormat): number {
+  write(into: ByteWriter, batch: WriteBatch, stream: number): number {
     assertConsistent(batch);
     const { series, refs, timestamps, values, histograms, startTimes, metadata, storeRefs } = batch;
     const newSeries: NewSeries[] = [];
@@ -57,22 +52,18 @@ export class SentRecords {
       value,
       timestampMs,
     }));
-    encodeSamples(
-      into,
-      {
-        epoch: 0,
-        newSeries,
-        count,
-        ids: this.#ids,
-        times: timestamps,
-        values,
-        histograms,
-        startTimes,
-        exemplars,
-        metadata,
-      },
-      format,
-    );
+    encodeSamples(into, {
+      epoch: 0,
+      newSeries,
+      count,
+      ids: this.#ids,
+      times: timestamps,
+      values,
+      histograms,
+      startTimes,
+      exemplars,
+      metadata,
+    });
     return newSeries.length;
   }
 

@@ -131,11 +131,8 @@ export class Admission {
     this.#exemplars = exemplars;
   }
 
-  /**
-   * Validates and applies the batches in turn, for one WAL record. Throws StoreError (`bad_batch`) before applying anything.
-   * The first `followed` samples of a single batch are already in the head.
-   */
-  admit(place: AdmitPlace, batches: readonly WriteBatch[], rules: AdmitRules, followed = 0): Admitted {
+  /** Validates and applies the batches in turn, for one WAL record. Throws StoreError (`bad_batch`) before applying anything. */
+  admit(place: AdmitPlace, batches: readonly WriteBatch[], rules: AdmitRules): Admitted {
     let count = 0;
     for (const batch of batches) {
       assertConsistent(batch);
@@ -150,7 +147,7 @@ export class Admission {
     const histograms: (PackedHistograms | number)[] = [];
     for (const batch of batches) {
       const before = this.#count;
-      outcomes.push(this.#admitBatch(place, batch, rules, followed));
+      outcomes.push(this.#admitBatch(place, batch, rules));
       const kept = this.#count - before;
       histograms.push(
         (kept === batch.refs.length ? batch.histograms : batch.histograms?.pick(this.#picks)) ?? kept,
@@ -160,7 +157,7 @@ export class Admission {
     return { outcomes, parts, newestMs: this.#newestMs };
   }
 
-  #admitBatch(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules, followed: number): AppendOutcome {
+  #admitBatch(place: AdmitPlace, batch: WriteBatch, rules: AdmitRules): AppendOutcome {
     this.#beginBatch(batch);
     const refs = this.#seriesRefs(batch);
     const outcome = emptyOutcome();
@@ -168,9 +165,7 @@ export class Admission {
     const count = batch.refs.length;
     const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
     let verdicts: Uint8Array | undefined;
-    for (let i = 0; i < followed; i++) this.#keepAll(batch, i, i + 1);
-    outcome.appended = followed;
-    for (let i = followed; i < count; i++) {
+    for (let i = 0; i < count; i++) {
       while (isPlain && i < count) {
         const next =
           i + 1 < count && batch.refs[i + 1] === batch.refs[i]
@@ -201,31 +196,6 @@ export class Admission {
     if (batch.metadata !== undefined)
       this.#takenMetadata = this.#takenMetadata.concat(takeMetadata(place, batch, this.#quotas));
     return outcome;
-  }
-
-  /**
-   * Appends floats that the owner has accepted, for as long as each is the newest of a known series. Returns their number, and
-   * leaves their IDs in `ids`. The rest must be passed to `admit` in the same step.
-   */
-  follow(shard: number, batch: WriteBatch, epoch: number): number {
-    const { refs: series, timestamps: times, values } = batch;
-    if (series.length > this.#ids.length) this.#grow(series.length);
-    this.#reserve?.setOwned(shard, false);
-    this.#head.setEpoch(epoch);
-    const row = { refs: this.#seriesRefs(batch), series, times, values };
-    let followed = 0;
-    // `admit` takes several samples of one series faster.
-    while (followed < series.length && (followed === 0 || series[followed] !== series[followed - 1])) {
-      const next = this.#head.appendRow(shard, row, followed, this.#ids, followed);
-      if (next === followed) break;
-      followed = next;
-    }
-    this.#head.endAppends();
-    return followed;
-  }
-
-  get ids(): Uint32Array {
-    return this.#ids;
   }
 
   #beginRecord(count: number): void {
