@@ -63,10 +63,6 @@ export class TlsFileWatch implements experimental.CertificateProvider {
     return watch;
   }
 
-  get pems(): Pems {
-    return this.#pems;
-  }
-
   stop(): void {
     this.#timer?.cancel();
   }

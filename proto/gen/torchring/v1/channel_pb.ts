@@ -34,7 +34,7 @@ export const PacketSchema: GenMessage<Packet> = /*@__PURE__*/
   messageDesc(file_torchring_v1_channel, 0);
 
 /**
- * Served on the cluster port. A stream with the metadata torchring-shard is relayed
+ * Served on each worker's port and on the cluster port. There, a stream with the metadata torchring-shard is relayed
  * to the worker that has that shard, and the control thread serves the others itself.
  *
  * @generated from service torchring.v1.ChannelService

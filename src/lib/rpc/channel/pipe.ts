@@ -1,4 +1,4 @@
-/** A pipe carries the channel's packets between two threads, in order: over a MessagePort, a socket, a gRPC stream, or several of them spliced. */
+/** A pipe carries the channel's packets between two threads, in order: over a MessagePort, a gRPC stream, or several of them spliced. */
 import type { MessagePort } from 'node:worker_threads';
 import type { CodedError } from '../../base/index.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';

@@ -10,7 +10,7 @@ import { type ChannelClient, ChannelClients } from '../channel/client.ts';
 import { closedError, type Pipe } from '../channel/pipe.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
-import { channelsMax, connectMsMin, deadlineMsMax } from '../limits.ts';
+import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
 import { type ClientStream, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
 import { grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
@@ -276,7 +276,7 @@ export class ClientPool {
     }
     const oldest = this.#channels.keys().next();
     if (this.#channels.size >= channelsMax && !oldest.done) this.forget(oldest.value);
-    const channel = newClient(address, this.#options.credentials, this.#options.serverName);
+    const channel = newClient(address, this.#options.credentials, this.#options.serverName, keepaliveOptions);
     this.#channels.set(address, channel);
     this.#openedMs.set(address, this.#clock.monotonicMs());
     this.#watchConnection(address, channel);

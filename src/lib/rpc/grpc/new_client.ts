@@ -1,12 +1,6 @@
-import { type ChannelCredentials, Client } from '@grpc/grpc-js';
+import { type ChannelCredentials, type ChannelOptions, Client } from '@grpc/grpc-js';
 import { serverNameOf } from '../../base/index.ts';
-import {
-  flowWindowBytes,
-  keepaliveOptions,
-  messageBytesMax,
-  reconnectBackoffMaxMs,
-  reconnectBackoffMinMs,
-} from '../limits.ts';
+import { flowWindowBytes, messageBytesMax, reconnectBackoffMaxMs, reconnectBackoffMinMs } from '../limits.ts';
 
 const hostOf = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[|\]$/g, '');
 
@@ -15,6 +9,7 @@ export function newClient(
   address: string,
   credentials: ChannelCredentials,
   serverName: string | undefined,
+  options: ChannelOptions = {},
 ): Client {
   return new Client(address, credentials, {
     'grpc.max_receive_message_length': messageBytesMax,
@@ -29,6 +24,6 @@ export function newClient(
     // Clients must not share connections: each node of a test process stands alone.
     'grpc.use_local_subchannel_pool': 1,
     'grpc.ssl_target_name_override': serverNameOf(serverName ?? hostOf(address)),
-    ...keepaliveOptions,
+    ...options,
   });
 }

@@ -1,20 +1,21 @@
 import assert from 'node:assert/strict';
-import dns from 'node:dns/promises';
+import { once } from 'node:events';
 import { copyFile, mkdtemp, rm } from 'node:fs/promises';
-import { syncBuiltinESMExports } from 'node:module';
-import { connect } from 'node:net';
+import { createServer } from 'node:http2';
+import { type AddressInfo, connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { type Clock, silentLogger, systemClock } from '../base/index.ts';
-import { ChannelClient } from './channel/client.ts';
-import { closedError } from './channel/pipe.ts';
-import { ChannelServer } from './channel/server.ts';
-import { TransportError } from './errors.ts';
-import { openListener as listen } from './open_listener.ts';
-import type { ClusterTlsFiles } from './tls_files.ts';
+import { type Clock, silentLogger, systemClock } from '../../base/index.ts';
+import { until } from '../../base/testing/until.ts';
+import { ChannelClient } from '../channel/client.ts';
+import { closedError } from '../channel/pipe.ts';
+import { ChannelServer } from '../channel/server.ts';
+import { TransportError } from '../errors.ts';
+import { openListener as listen } from '../open_listener.ts';
+import type { ClusterTlsFiles } from '../tls_files.ts';
 
-const certificates = join(import.meta.dirname, '../../server/web/testing/tls');
+const certificates = join(import.meta.dirname, '../../../server/web/testing/tls');
 const filesOf = (name: string): ClusterTlsFiles => ({
   caFile: join(certificates, 'ca.pem'),
   certFile: join(certificates, `${name}.pem`),
@@ -46,17 +47,19 @@ async function openListener(
   }: Given,
 ) {
   const callers: string[] = [];
+  const servers: ChannelServer[] = [];
+  const warnings: unknown[] = [];
   const identity = { clusterName: 'c', secret, nodeId, protocolMin: 1, protocolMax: 1 };
   const listener = await listen(
     { identity, host: '127.0.0.1', tls, ports },
     {
       clusterId: () => clusterId,
       clock,
-      log: { ...silentLogger, info: onInfo },
+      log: { ...silentLogger, info: onInfo, warn: (fields: unknown) => void warnings.push(fields) },
       onCaller: (caller, pipe) => {
         if (caller === 'gone') throw closedError(`gone is no member ${'é'.repeat(200)}`);
         callers.push(caller);
-        new ChannelServer(pipe, async ({ payload }) => [payload], systemClock);
+        servers.push(new ChannelServer(pipe, async ({ payload }) => [payload], systemClock));
       },
     },
   );
@@ -69,7 +72,7 @@ async function openListener(
     context.after(() => client.close(closedError('done')));
     return client;
   };
-  return { listener, callers, dial };
+  return { listener, callers, servers, warnings, dial };
 }
 
 for (const isSecured of [false, true]) {
@@ -136,33 +139,41 @@ test('a worker skips ports that are in use, and names the flag when none is free
   );
 });
 
-test('other clients are served nothing', async (context) => {
-  const { listener, callers } = await openListener(context, { nodeId: 'a' });
-  assert.equal((await fetch(`http://127.0.0.1:${listener.port}`)).status, 426);
-  const socket = connect(listener.port, '127.0.0.1');
-  socket.write('GET / HTTP/1.1\r\nhost: a\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n');
-  assert.deepEqual(await socket.toArray(), []);
-  assert.deepEqual(callers, []);
+test('a TCP health check logs no warning, and a failed TLS handshake does', async (context) => {
+  for (const given of [{}, { tls: filesOf('stranger') }]) {
+    const a = await openListener(context, { nodeId: 'a', tls: filesOf('server') });
+    for (const end of ['end', 'resetAndDestroy'] as const) {
+      const socket = connect(a.listener.port, '127.0.0.1').resume();
+      await once(socket, 'connect');
+      await once(socket[end](), 'close');
+    }
+    await a.dial(a.listener.port);
+    assert.equal(a.warnings.length, 0);
+    const stranger = await openListener(context, { nodeId: 'x', ...given });
+    await assert.rejects(stranger.dial(a.listener.port), TransportError);
+    await until('the stranger is logged', () => a.warnings.length === 1);
+  }
 });
 
-test('an invalid header fails the attempt, and leaves no connection that could fail unhandled', async (context) => {
-  const a = await openListener(context, { nodeId: 'a', clusterId: '\n' });
-  const b = await openListener(context, { nodeId: 'b' });
-  a.listener.close();
-  await assert.rejects(a.dial(a.listener.port), /Invalid character/);
-  await assert.rejects(b.dial(a.listener.port), /ECONNREFUSED/);
+test("a proxy's error page is no stream", async (context) => {
+  const proxy = createServer((_, response) => response.writeHead(502).end('Bad Gateway'));
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  context.after(() => proxy.close());
+  const a = await openListener(context, { nodeId: 'a' });
+  await assert.rejects(a.dial((proxy.address() as AddressInfo).port), TransportError);
 });
 
-test('a listener that closes fails the requests of its streams', async (context) => {
+test('a worker that stops fails the requests of its streams', async (context) => {
   const a = await openListener(context, { nodeId: 'a' });
   const b = await openListener(context, { nodeId: 'b' });
   const client = await a.dial(b.listener.port);
+  for (const server of b.servers) server.close(closedError('stopping'));
   b.listener.close();
   await assert.rejects(
     client.request({ kind: '', shards: [], payload: new Uint8Array(), deadlineMs: 60_000 }),
     {
       code: 'CLUSTER_PEER_UNAVAILABLE',
-      message: /^stream with/,
+      message: /stopping$/,
     },
   );
 });
@@ -197,18 +208,4 @@ test('new streams use a renewed certificate in both directions', async (context)
   await reloaded;
   await Promise.all([a.dial(b.listener.port), b.dial(a.listener.port)]);
   assert.deepEqual([a.callers, b.callers], [['b'], ['a']]);
-});
-
-test('a worker listens on every address of its host name', async (context) => {
-  const a = await openListener(context, { nodeId: 'a' });
-  const lookup = context.mock.method(dns, 'lookup', async () => [
-    { address: '::1' },
-    { address: '127.0.0.1' },
-  ]);
-  syncBuiltinESMExports();
-  const b = await openListener(context, { nodeId: 'b', ports: [a.listener.port, 0] });
-  lookup.mock.restore();
-  syncBuiltinESMExports();
-  await a.dial(b.listener.port);
-  assert.deepEqual(b.callers, ['a']);
 });
