@@ -133,7 +133,6 @@ class WorkerBehavior implements Behavior<Message> {
       hasQuorum: hasTable && view.hasQuorum,
       othersRetentionMs: state.othersRetentionMs,
       allowsLongBlocks: hasTable,
-      format: view.format,
     });
     this.#parts.limiter.update();
     connections.reconcile();

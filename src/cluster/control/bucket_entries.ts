@@ -56,7 +56,7 @@ interface BucketNode {
   /** Only during a recall, which it pauses. */
   readonly isDiskLow: boolean;
   readonly afterMs: number;
-  /** Both are absent for a node of 0.5.0. */
+  /** Both are absent in an entry that release 0.5.0 wrote. */
   readonly place?: BucketPlace;
   readonly startedAtMs?: number | undefined;
 }

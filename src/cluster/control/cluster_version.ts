@@ -11,13 +11,14 @@ export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
 export const oldestVersion = 1;
-/** The version of release 0.4.0, at which release 0.5.0 can hold a cluster. */
 export const version04 = 3;
+/** The version of release 0.5.0, at which release 0.6.0 can hold a cluster. */
+export const version05 = 4;
 /**
- * The version of release 0.5.0. Older nodes are refused, so every cluster may be raised to it. Earlier log
+ * The version of release 0.6.0. Older nodes are refused, so every cluster may be raised to it. Earlier log
  * entries are replayed by the rules of their time.
  */
-export const version05 = 4;
+export const version06 = 5;
 export const newestVersion: number = clusterVersions['0.7'];
 
 /** False for an unknown member. */
@@ -51,6 +52,6 @@ export class AnnouncedVersions {
   common(members: readonly ControlMember[], voters: readonly string[]): number {
     const expected = members.filter(({ status }) => status !== 'forgotten').map(({ id }) => id);
     const ids = [...expected, ...voters, ...this.#alive];
-    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? version05));
+    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? version06));
   }
 }

@@ -4,7 +4,6 @@
  * in order, with persists awaited, before the next is taken. Production and the simulator drive the same class.
  */
 import { assert, type Random } from '../../lib/base/index.ts';
-import { SilentPeers } from '../compat/silent_peers_0_5.ts';
 import type { NodeRole } from '../gossip/types.ts';
 import { demotedIn, excludedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
@@ -29,7 +28,7 @@ import type {
   Snapshot,
   StoredRaft,
 } from '../raft/types.ts';
-import { AnnouncedVersions, clusterVersions, newestVersion, oldestVersion } from './cluster_version.ts';
+import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';
 import { DiskReports, lostDisk } from './disk_reports.ts';
@@ -157,7 +156,6 @@ export class GroupNode {
   readonly #keeper: TableKeeper;
   readonly #voterKeeper: VoterKeeper;
   readonly #replacements = new Replacements();
-  readonly #silent = new SilentPeers();
   readonly #versions = new AnnouncedVersions();
   readonly #versionAtStart: number;
   #proposedVersion = 0;
@@ -333,8 +331,6 @@ export class GroupNode {
         if (event.groupId === this.groupId && event.message.to === this.selfId) {
           if (!this.guard.admits(event.message, this.#raft?.voters.length ?? 0)) break;
           this.#raft?.step({ kind: 'message', message: event.message });
-          if (event.message.body.kind === 'appendResponse')
-            this.#silent.noteResponse(nodeOf(event.message.from));
         }
         break;
       case 'bootstrap':
@@ -472,12 +468,6 @@ export class GroupNode {
     const alive = this.#aliveInGroup();
     this.#voterKeeper.observe(votersEveryTicks, raft.voters, alive);
     raft.isReluctant = unfitToLead(healthRecords(this.state)).includes(this.#settings.nodeId);
-    const watchesSilence = this.leadsFully && this.version < clusterVersions['0.6'];
-    const led = watchesSilence ? alive.filter(({ id }) => id !== this.#settings.nodeId) : [];
-    this.#silent.advance(
-      votersEveryTicks,
-      led.map(({ id }) => id),
-    );
     this.#tellKeeper(alive);
   }
 
@@ -488,7 +478,7 @@ export class GroupNode {
     this.#keeper.setAlive(
       alive.map((peer) => {
         if (excluded.includes(peer.id)) return { ...peer, isDemoted: true };
-        return demoted.includes(peer.id) || this.#silent.has(peer.id) ? { ...peer, isStopping: true } : peer;
+        return demoted.includes(peer.id) ? { ...peer, isStopping: true } : peer;
       }),
     );
   }

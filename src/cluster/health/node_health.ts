@@ -11,7 +11,6 @@ import {
 } from '../../../proto/gen/torchring/v1/health_pb.ts';
 import { type Clock, errorText, type Logger, type TimedWrites } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/rpc/index.ts';
-import { clusterVersions } from '../control/cluster_version.ts';
 import type { ControlCommand } from '../control/commands.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
 import type { RaftGroup } from '../raft_group.ts';
@@ -71,10 +70,10 @@ export class NodeHealth {
   }
 
   get isMeasured(): boolean {
-    const { version, state, isCurrent } = this.#deps.group.node;
+    const { state, isCurrent } = this.#deps.group.node;
     // Before it has caught up, a node cannot count the members.
     const count = isCurrent ? this.#members().length : Math.max(state.members.length, this.#voters().length);
-    return version >= clusterVersions['0.6'] && count >= membersMin;
+    return count >= membersMin;
   }
 
   get raftLog(): TimedWrites {

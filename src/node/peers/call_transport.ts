@@ -4,14 +4,10 @@ import { type ClusterParts, isLiving, type Members } from '../../cluster/index.t
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { Calls, toJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, requestKinds, transportErrorCodes } from '../../lib/rpc/index.ts';
-import type { ActorSystem, NodeLink } from '../../lib/runtime/index.ts';
-import { retryAs05, serveActors05 } from './compat/calls_05.ts';
 
 type Deps = {
   cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'peers'>;
   workers: LocalWorkers;
-  system: ActorSystem;
-  link: NodeLink;
   clock: Clock;
 };
 
@@ -36,23 +32,16 @@ export async function requestWhileLive(
   return cluster.peers.client(nodeId).request(request, either).finally(unsubscribe);
 }
 
-export function createCalls({ cluster, workers, system, link, clock }: Deps): Calls {
-  const calls = new Calls({
+export function createCalls({ cluster, workers, clock }: Deps): Calls {
+  return new Calls({
     nodeId: cluster.nodeId,
     liveNodes: () => liveNodes(cluster.members),
     send(nodeId, sent, isCommand, signal) {
-      const request = (kind: string, body: unknown): Promise<Uint8Array[]> => {
-        const whole = { kind, payload: toJson(body), deadlineMs: sent.deadlineMs };
-        if (isCommand) return requestWhileLive(cluster, nodeId, whole, signal);
-        return cluster.peers.client(nodeId).request({ ...whole, isReplaceable: true }, signal);
-      };
-      return request(requestKinds.call, sent).catch((error) =>
-        retryAs05(error, sent, { nodeId, request, link }),
-      );
+      const request = { kind: requestKinds.call, payload: toJson(sent), deadlineMs: sent.deadlineMs };
+      if (isCommand) return requestWhileLive(cluster, nodeId, request, signal);
+      return cluster.peers.client(nodeId).request({ ...request, isReplaceable: true }, signal);
     },
     workers,
     clock,
   });
-  serveActors05(calls, system, link);
-  return calls;
 }

@@ -1,12 +1,11 @@
 /** The channel on the cluster port: streams for workers are relayed, and the control thread serves the others. */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterParts, UpperHandlers } from '../../cluster/index.ts';
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { type Calls, fromJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
 import { transferKind } from '../../storage/transfer/index.ts';
 import type { Admin } from '../backends/admin.ts';
-import { serveRequest05 } from './compat/calls_05.ts';
 
 interface Parts {
   readonly cluster: ClusterParts<'unlisted'>;
@@ -25,7 +24,8 @@ async function serve(
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
   if (kind === transferKind) return [await admin.transfer(payload)];
   if (kind === requestKinds.noteUnlisted) await cluster.unlisted.share();
-  else if (kind !== requestKinds.ping) return serveRequest05(calls, request, signal);
+  else if (kind !== requestKinds.ping)
+    throw new CodedError('bad_request', `unknown request kind ${JSON.stringify(kind)}`);
   return [];
 }
 

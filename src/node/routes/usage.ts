@@ -68,9 +68,8 @@ function callersFor({ scope, caller }: Permit, reports: readonly Callers[]): obj
   const users = Array.from(
     Map.groupBy(visible, ({ name }) => name),
     ([name, uses]) => {
-      // Nodes of 0.5.0 report fewer counts.
       const total = (count: Exclude<keyof CallerUse, 'name' | 'scope' | 'collidingSeries'>): number =>
-        uses.reduce((sum, use) => sum + (use[count] ?? 0), 0);
+        uses.reduce((sum, use) => sum + use[count], 0);
       return {
         name,
         samplesPerSecond: total('samplesPerSecond'),

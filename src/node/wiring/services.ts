@@ -54,7 +54,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const { cluster, system, externalUrl, clock } = node;
   const stopSteps: (() => void | Promise<void>)[] = [];
   const link = new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId);
-  const calls = createCalls({ ...node, link });
+  const calls = createCalls(node);
   const context: ClusterContext = { ...node, link, calls, onStop: (step) => stopSteps.unshift(step) };
   // Storage may report that it has caught up before the applier exists.
   let tellWorkers = (): void => undefined;

@@ -126,9 +126,4 @@ test('the many side of a join stays on its nodes, once all of them support that'
     assert.match(explain, /^ +broadcast$/m, expr);
     assert.doesNotMatch(explain, /not pushed down/, expr);
   }
-  cluster.takesHistogramSides = false;
-  assert.match(
-    (await coordinate(cluster, pushed.at(-1) ?? '', steps, true)).explain ?? '',
-    /not pushed down/,
-  );
 });

@@ -16,14 +16,13 @@ import { PushdownRefusedError } from './refused_pushdown.ts';
 /** Runs `fetch` with the encoded sides of the fragment, if it has any. */
 export async function withBroadcastSides(
   fragment: Fragment,
-  nodesTakeHistograms: boolean,
   evaluate: (side: Expr) => Promise<QueryResult>,
   fetch: (sides: Uint8Array[]) => Promise<PartialAggregate>,
 ): Promise<PartialAggregate> {
   if (fragment.sides === undefined) return fetch([]);
   const results = await Promise.all(fragment.sides.map(evaluate));
   // A side is evaluated with its buckets, which selectors below histogram_count and the like do not have.
-  const takesHistograms = nodesTakeHistograms && fragment.histogramUse !== HistogramUse.totals;
+  const takesHistograms = fragment.histogramUse !== HistogramUse.totals;
   const sides = results.map(({ value, warnings, infos }) => {
     // Annotations would lose their place among those of the whole query.
     const side =

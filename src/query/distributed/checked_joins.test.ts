@@ -127,12 +127,6 @@ test('they run at the coordinator if a check fails, with the result or error of 
     for (const range of [instant, steps]) assert.equal(await isPushedWhole(expr, range), false, expr);
 });
 
-test('they are not sent to nodes that do not make the checks', async () => {
-  const cluster = newCluster();
-  cluster.checksJoins = false;
-  for (const expr of pushed) assert.equal(await isPushedWhole(expr, instant, cluster), false, expr);
-});
-
 test('a query whose check has failed is not pushed down for ten minutes', async () => {
   const cluster = newCluster();
   let nowMs = 0;

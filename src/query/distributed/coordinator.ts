@@ -94,7 +94,7 @@ export class Coordinator {
     this.#replicas.assignment();
     const parsed = this.#engine.parse(query.expr);
     const startMs = this.#clock.monotonicMs();
-    const checkJoins = this.#replicas.checksJoins === true && !refusedJoins.has(parsed, startMs);
+    const checkJoins = !refusedJoins.has(parsed, startMs);
     const may = { setLabels: true, nest: true, broadcast: true, checkJoins };
     for (let changes = 0; ; changes++) {
       const placement = this.#replicas.placement?.() ?? oneShardEach;
@@ -186,12 +186,7 @@ export class Coordinator {
         fanOut.underOneTable(abort, selections, (attempt) =>
           this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
         );
-      const partial = await withBroadcastSides(
-        fragment,
-        this.#replicas.takesHistogramSides === true,
-        (side) => evaluate(side, abort),
-        fetch,
-      );
+      const partial = await withBroadcastSides(fragment, (side) => evaluate(side, abort), fetch);
       return finishPartial(partial, fragment, paceOf(abort), query.expr).finally(() => memory.resize(0));
     };
     const sources: Sources = {

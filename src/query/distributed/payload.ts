@@ -151,7 +151,6 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       samplesMax: BigInt(part.samplesMax),
       subqueryStepMs: BigInt(part.subqueryStepMs),
       countsSteps: part.countsSteps,
-      countsReads: true,
       histogramUse: part.histogramUse ?? 0,
       memoryMax: BigInt(part.memoryMax ?? 0),
       isEssential: part.isEssential === true,

@@ -91,8 +91,6 @@ function withExecute(replicas: Replicas, execute: Replicas['execute']): Replicas
   return {
     execute,
     near: replicas.near,
-    takesHistogramSides: replicas.takesHistogramSides === true,
-    checksJoins: replicas.checksJoins === true,
     assignment: (silent, selections) => replicas.assignment(silent, selections),
     shardOfTarget: (job, instance) => replicas.shardOfTarget?.(job, instance),
     ...(replicas.placement && { placement: replicas.placement.bind(replicas) }),

@@ -69,10 +69,6 @@ export interface Replicas {
   readonly unevenRetention?: readonly UnevenRetention[];
   /** Whether every node understands batches and presence requests. Default false. */
   readonly takesBatches?: boolean;
-  /** Whether every node can decode a broadcast side with native histograms. Default false. */
-  readonly takesHistogramSides?: boolean;
-  /** Whether every node makes the checks that the planner's option of this name needs. Default false. */
-  readonly checksJoins?: boolean;
   /** Present if the coordinating thread hosts shards. */
   readonly near?: NearReplicas | undefined;
   /**

@@ -98,8 +98,6 @@ export class RemoteReplicas implements Replicas {
   readonly near: NearReplicas;
   readonly unevenRetention: readonly UnevenRetention[];
   readonly takesBatches = true;
-  readonly takesHistogramSides: boolean;
-  readonly checksJoins: boolean;
   readonly #view: ClusterView;
   readonly #deps: Deps;
   readonly #deadlineMs: number;
@@ -113,8 +111,6 @@ export class RemoteReplicas implements Replicas {
     this.unevenRetention = deps.hosted.unevenRetention;
     this.near = new OwnShards(deps.view, deps.hosted, this.#scope);
     this.#view = deps.view;
-    this.takesHistogramSides = deps.view.hasVersion('0.6');
-    this.checksJoins = deps.view.hasVersion('0.6');
     this.#deps = deps;
     this.#deadlineMs = deadlineMs;
   }

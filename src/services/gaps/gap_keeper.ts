@@ -11,7 +11,6 @@ import {
   repeat,
 } from '../../lib/base/index.ts';
 import { describeGap, gapId, gapTime, isLoss, type KnownGap, withGap } from '../../lib/model/index.ts';
-import { gapFor05 } from './compat/gaps_0_5.ts';
 
 /** Reports about one event come from many targets and rules, and are committed together. */
 const tickMs = 1_000;
@@ -98,9 +97,7 @@ export class GapKeeper {
     const { cluster } = this.#deps;
     if (!(await cluster.raft.catchUp(catchUpMs)))
       throw new CodedError('unavailable', 'the list of gaps cannot change without a quorum');
-    const command = changeGaps(cluster.raft.keyed('feature').entries(), (gaps) =>
-      cluster.members.hasVersion('0.6') ? change(gaps) : change(gaps).map(gapFor05),
-    );
+    const command = changeGaps(cluster.raft.keyed('feature').entries(), change);
     if (command !== undefined) await cluster.raft.propose(command);
   }
 

@@ -1,37 +1,23 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import test from 'node:test';
 import { Registry } from 'prom-client';
 import { singleEntry } from '../../cluster/index.ts';
 import { CodedError, seededRandom, silentLogger } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
-import { decodeWriteBatch, Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
-import {
-  ClusterView,
-  type ControlMessage,
-  decompressSamples,
-  foundDataCall,
-  handedOverCall,
-} from '../shards/index.ts';
+import { ClusterView, type ControlMessage, foundDataCall, handedOverCall } from '../shards/index.ts';
 import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
-import type { BlockCopy, ExportedBatch, ShardStore } from '../tsdb/index.ts';
+import type { BlockCopy, ShardStore } from '../tsdb/index.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import { Handoff } from './handoff.ts';
 import { emptyReplica, respondToProbes } from './sync/probe.ts';
 
 const queryTimeoutMs = 120_000;
-/** Makes each batch fill a message. */
-const padding = randomBytes(200_000).toString('base64');
-
-function batch(epoch: number, value: number): ExportedBatch {
-  const builder = new WriteBatchBuilder();
-  builder.add(Labels.fromRecord({ padding }), 1000 + value, value);
-  return { epoch, ...builder.finish() };
-}
+/** Stands for a part of a head, and fills a message. */
+const batch = (epoch: number, value: number): Uint8Array => Buffer.from(`${value}@${epoch}`.padEnd(200_000));
 
 /** A store without a WAL, of which the owner has nothing. */
-function storeOf(data: readonly (ExportedBatch | BlockCopy)[]): ShardStore {
+function storeOf(data: readonly (Uint8Array | BlockCopy)[]): ShardStore {
   const blocks = data.filter((part) => 'head' in part);
   const syncSource = {
     stamps: new Map(),
@@ -55,7 +41,7 @@ class World {
   readonly scheduler = new DeterministicScheduler(1);
   readonly view = new ClusterView('a', 1, this.scheduler.clock);
   readonly control = new TestInbox<ControlMessage | PeerCall>('/control');
-  data: (ExportedBatch | BlockCopy)[] = [batch(1, 1), batch(1, 2), batch(3, 3)];
+  data: (Uint8Array | BlockCopy)[] = [batch(1, 1), batch(1, 2), batch(3, 3)];
   readonly written: string[] = [];
   readonly events: string[] = [];
   onWrite: () => void = () => undefined;
@@ -104,10 +90,10 @@ class World {
   #version = 0;
 
   #take(frames: readonly ReplicaFrame[]): FrameStatus {
-    for (const { bytes, dataEpoch } of frames.filter(({ kind }) => kind === 'batch')) {
+    for (const { bytes } of frames.filter(({ kind }) => kind === 'headPart')) {
       this.onWrite();
       if (this.status !== 'ok') return this.status;
-      this.written.push(`${decodeWriteBatch(decompressSamples(bytes)).values[0]}@${dataEpoch}`);
+      this.written.push(Buffer.from(bytes).toString().trim());
     }
     return 'ok';
   }
@@ -143,7 +129,7 @@ class World {
   }
 }
 
-test('all data is handed off under its own epoch, reported, and deleted once no query can read it', async () => {
+test('all data is handed off, reported, and deleted once no query can read it', async () => {
   const world = new World();
   world.table('b', 4, ['b', 'a']);
   assert.equal(await world.reports(), 1);

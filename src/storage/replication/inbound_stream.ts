@@ -89,6 +89,7 @@ export class InboundStream {
   async #takeOther(frame: ReplicaFrame, turn: Required<Turn>): Promise<void> {
     const { kind, bytes, dataEpoch } = frame;
     const { precondition, onApplied } = turn;
+    // Only release 0.6.0 sends these, until its store has learned the cluster version.
     if (kind === 'batch')
       return this.#append(decodeWriteBatch(decompressSamples(bytes)), dataEpoch, frame, turn);
     precondition();

@@ -12,13 +12,7 @@ import {
   splitCount,
 } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
-import {
-  type Assignment,
-  type DataFormat,
-  descendantsOf,
-  type NodeSet,
-  StaleTableError,
-} from '../../lib/model/index.ts';
+import { type Assignment, descendantsOf, type NodeSet, StaleTableError } from '../../lib/model/index.ts';
 import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import { KnownDeletions } from './known_deletions.ts';
@@ -225,11 +219,6 @@ export class ClusterView {
   /** Whether every member, including those that are down, understands the formats of this release. */
   hasVersion(version: ClusterVersion): boolean {
     return (this.#state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions[version];
-  }
-
-  /** What every node can read. */
-  get format(): DataFormat {
-    return this.table.version > 0 && this.hasVersion('0.6') ? '0.6' : '0.5';
   }
 
   /** Whether the cluster has no other member, up or down. */

@@ -180,7 +180,6 @@ export class HostedShards {
     const directory = await openStoreDirectory(join(dataPath, storeFolder(store)), {
       ...shareOf(storage, layout),
       distrustsClock: true,
-      format: '0.5',
       isLeftover: (shard) => layout.hasLeftovers === true && storeOfShard(shard, layout) !== store,
       reserve: this.#options.reserve,
       quotas: this.#options.quotas,

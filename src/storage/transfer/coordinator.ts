@@ -90,7 +90,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
     placement,
     ...deps.retention(),
     listsGaps: true,
-    format: cluster.members.hasVersion('0.6') ? '0.6' : '0.5',
+    format: '0.6',
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

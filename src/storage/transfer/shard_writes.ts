@@ -1,6 +1,6 @@
 /** A worker's side of writing in bulk: verifies a block, passes it to the in-sync replicas and adds it to the shard. */
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import type { DataFormat, SeriesColumns } from '../../lib/model/index.ts';
+import type { SeriesColumns } from '../../lib/model/index.ts';
 import type { Router } from '../ingest/index.ts';
 import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
 import {
@@ -48,8 +48,7 @@ export class ShardWrites {
     const { view, hosted, router } = this.#deps;
     const { shard, mode } = request;
     const block = openBlock(bytes, pausing.clock.nowMs());
-    const { placedSince, format } = view;
-    if (block.format > format) throw unavailable(`the block needs cluster version ${block.format}`);
+    const { placedSince } = view;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
       assertSameShards(request, view);
@@ -76,7 +75,7 @@ export class ShardWrites {
           : (series: SeriesColumns) => void kept.push(series);
       const counts = await compareWithStored(store, this.#verified(block, shard, pausing), range, keep);
       const isWanted = mode === 'always' || (mode === 'ifMissing' && counts.added > 0);
-      const added = isWanted && keep !== undefined ? await blockOf(block, kept, pausing, format) : block;
+      const added = isWanted && keep !== undefined ? await blockOf(block, kept, pausing) : block;
       assertReady();
       if (isWanted && added !== undefined) await this.#store(shard, added);
       assertReady();
@@ -122,13 +121,11 @@ async function blockOf(
   { header }: PortableBlock,
   series: SeriesColumns[],
   pausing: Pausing,
-  format: DataFormat,
 ): Promise<PortableBlock | undefined> {
   const bytes = await encodeBlock(
     header,
     series.sort((a, b) => compareMetricFirst(a.labels, b.labels)),
     pausing,
-    format,
   );
   return bytes && new PortableBlock(bytes);
 }

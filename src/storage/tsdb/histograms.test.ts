@@ -60,11 +60,9 @@ test('a WAL record returns every field of its histograms, in both formats', () =
       times: timesOf(count),
       values: new Float64Array(count),
     };
-    for (const format of ['0.5', '0.6'] as const) {
-      const out = new ByteWriter();
-      encodeSamples(out, { ...noSamples, ...columns, count, histograms }, format);
-      assert.deepEqual(histogramsOfRecord(out.finish()), samples.slice(from, to).map(exactText));
-    }
+    const out = new ByteWriter();
+    encodeSamples(out, { ...noSamples, ...columns, count, histograms });
+    assert.deepEqual(histogramsOfRecord(out.finish()), samples.slice(from, to).map(exactText));
   }));
 
 test('a page returns any range of its histograms, with or without buckets', () =>

@@ -65,7 +65,7 @@ export { findLabels, findSeries } from './shard/read/shard_labels.ts';
 export { headReadMax } from './shard/read/shard_queries.ts';
 export type { ShardSlice } from './shard/read/shard_slices.ts';
 export type { ExportedBatch } from './shard/replica/export.ts';
-export { ReplicaBatches } from './shard/replica/replica_batches.ts';
+export { type ReplicaBatch, ReplicaBatches } from './shard/replica/replica_batches.ts';
 export type { Replicate, ReplicateOptions } from './shard/replica/replicate.ts';
 export { SentRecords } from './shard/replica/sent_records.ts';
 export type { StoredSeries } from './shard/replica/shard_scan.ts';

@@ -100,11 +100,3 @@ test('an editor who fills the notification log or history through many receivers
       );
     }
   }));
-
-test('nothing is stored while the cluster may have nodes of the previous release', () =>
-  RulesScene.run({ flags: { ...flags, 'cluster.hold-version': 'true' } }, (scene) =>
-    assert.rejects(
-      scene.node.use(({ teamEditor }) => teamEditor.save({ tenant: 'eu' }, files('a'))),
-      /once the cluster has version 0.6/,
-    ),
-  ));

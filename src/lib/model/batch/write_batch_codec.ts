@@ -12,7 +12,7 @@
  * A batch of floats alone is written as version 1, which every reader knows.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
-import { type DataFormat, readWholeHistograms } from '../compat/histograms_0_5.ts';
+import { readWholeHistograms } from '../compat/histograms_0_5.ts';
 import { PackedHistograms } from '../histogram/packed.ts';
 import type { Labels } from '../labels/labels.ts';
 import { readLabels, writeLabels } from '../labels/labels_codec.ts';
@@ -30,9 +30,9 @@ const metadataFlag = 8;
 const histogramsFlag = 16;
 const flagsMax = 0b11111;
 
-export function encodeWriteBatch(batch: WriteBatch, format: DataFormat = '0.6'): Uint8Array<ArrayBuffer> {
+export function encodeWriteBatch(batch: WriteBatch): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter(64 + batch.refs.length * 20 + batch.series.length * 64);
-  const flags = flagsOf(batch, format);
+  const flags = flagsOf(batch);
   writer.u8(flags === 0 ? floatsVersion : writeBatchVersion);
   if (flags !== 0) writer.u8(flags);
   writer.varint(batch.series.length);
@@ -41,7 +41,7 @@ export function encodeWriteBatch(batch: WriteBatch, format: DataFormat = '0.6'):
   writer.column(batch.refs);
   writer.column(batch.timestamps);
   writer.column(batch.values);
-  batch.histograms?.write(writer, format);
+  batch.histograms?.write(writer);
   if (batch.startTimes !== undefined) writer.column(batch.startTimes);
   if (batch.exemplars !== undefined) writeExemplars(writer, batch.exemplars);
   if (batch.metadata !== undefined) writeMetadata(writer, batch.metadata);
@@ -96,9 +96,9 @@ export function readMetadata(reader: ByteReader): BatchMetadata[] {
   return metadata;
 }
 
-function flagsOf(batch: WriteBatch, format: DataFormat): number {
+function flagsOf(batch: WriteBatch): number {
   return (
-    (batch.histograms === undefined ? 0 : format === '0.5' ? wholeHistogramsFlag : histogramsFlag) |
+    (batch.histograms === undefined ? 0 : histogramsFlag) |
     (batch.startTimes === undefined ? 0 : startTimesFlag) |
     (batch.exemplars === undefined ? 0 : exemplarsFlag) |
     (batch.metadata === undefined ? 0 : metadataFlag)

@@ -6,7 +6,7 @@ import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/in
 import { readHistogram, writeHistogram } from '../histogram/codec.ts';
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
 
-/** The release whose formats are written. It is '0.5' until the cluster has version '0.6'. */
+/** Of a portable block. The bulk commands of 0.5.0 and earlier read only '0.5'. */
 export type DataFormat = '0.5' | '0.6';
 
 export function writeWholeHistograms(

@@ -3,7 +3,6 @@
  * batches, WAL records and replicas into the head. docs/formats/histograms.md draws the bytes.
  */
 import { ByteFormatError, ByteReader, ByteWriter, copyBytes, sameBytes } from '../../base/index.ts';
-import { type DataFormat, writeWholeHistograms } from '../compat/histograms_0_5.ts';
 import type { HistogramColumn } from './column.ts';
 import type { HistogramFields, Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
@@ -85,11 +84,7 @@ export class PackedHistograms {
     return new PackedHistograms(reader.view, padded(places, count));
   }
 
-  write(out: ByteWriter, format: DataFormat): void {
-    if (format === '0.5') {
-      writeWholeHistograms(out, this.toArray());
-      return;
-    }
+  write(out: ByteWriter): void {
     const lengthAt = out.reserve(4);
     for (let i = 0, next = 0, layoutAt = -1; i < this.length; i++) {
       if (!this.has(i)) continue;

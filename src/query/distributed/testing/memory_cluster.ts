@@ -119,9 +119,6 @@ export class MemoryCluster implements Replicas {
   /** Runs before a node answers. */
   onExecute: (nodeId: string) => void = () => undefined;
 
-  takesHistogramSides = true;
-  checksJoins = true;
-
   /** Whether a node merges its workers' partial aggregates into one. */
   combines = false;
 

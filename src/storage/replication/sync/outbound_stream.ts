@@ -1,9 +1,7 @@
 /** Builds the frames of one stream to another replica, numbered so that the receiver notices a gap. */
 import { ByteWriter } from '../../../lib/base/index.ts';
-import { encodeWriteBatch } from '../../../lib/model/index.ts';
 import { compressSamples } from '../../shards/index.ts';
 import {
-  type ExportedBatch,
   type PreparedRecord,
   type ShardReader,
   type Stamp,
@@ -36,7 +34,7 @@ export class OutboundStream {
   #index = 0;
   /** The size of the frames that have not been taken. */
   bytes = 0;
-  /** The number of samples in all records and batches so far. */
+  /** The number of samples in all records so far. */
   samples = 0;
 
   constructor(store: ShardReader, options: StreamOptions) {
@@ -70,11 +68,6 @@ export class OutboundStream {
 
   headPart(bytes: Uint8Array, lastDeletion: number): void {
     this.#add('headPart', bytes, lastDeletion);
-  }
-
-  batch(batch: ExportedBatch, lastDeletion: number): void {
-    this.samples += batch.refs.length;
-    this.#add('batch', compressSamples(encodeWriteBatch(batch)), lastDeletion, undefined, batch.epoch);
   }
 
   blockMark({ fromMs, toMs }: TimeRange, stamp?: Stamp): void {

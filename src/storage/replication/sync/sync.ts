@@ -117,18 +117,13 @@ export class Sync {
   async #sendHead(): Promise<void> {
     const { syncSource: source } = this.#store;
     const lastDeletion = (): number => this.#view.deletions.appliedTo(this.#store);
-    // A batch collects samples over several steps.
-    const atStart = lastDeletion();
     const all = source.head();
     this.#assertWanted();
     for (const part of all) {
       const { stream } = this.#route;
-      if (part instanceof Uint8Array) stream.headPart(part, lastDeletion());
-      else stream.batch(part, atStart);
-      // Use smaller messages where the receiver has more work per byte: an owner passes a handoff on, and
-      // batches are compressed.
-      const isDense = this.#route.isHandoff || !(part instanceof Uint8Array);
-      if (stream.bytes < (isDense ? messageBytes / 4 : messageBytes)) continue;
+      stream.headPart(part, lastDeletion());
+      // An owner passes a handoff on, and so has more work per byte.
+      if (stream.bytes < (this.#route.isHandoff ? messageBytes / 4 : messageBytes)) continue;
       await this.#route.flush('head');
       this.#assertWanted();
     }

@@ -5,7 +5,7 @@
  */
 
 import { assert, type Counter, errorText, type Pace } from '../../../lib/base/index.ts';
-import type { DataFormat, Matcher } from '../../../lib/model/index.ts';
+import type { Matcher } from '../../../lib/model/index.ts';
 import type { Cardinality } from '../cardinality.ts';
 import type { KeyOperation } from '../engine.ts';
 import { Block } from './block.ts';
@@ -86,11 +86,6 @@ export class BlockSet extends BlockReads {
     );
   }
 
-  /** What the store writes, in blocks and elsewhere. */
-  get format(): DataFormat {
-    return this.#deps.format?.written ?? '0.6';
-  }
-
   /** Throws BlockError (`window_damaged`) when a deletion can't be read; blocks that can't be are left out. */
   static async open(shard: number, deps: BlockSetDeps): Promise<BlockSet> {
     const storage = new BlockStorage(shard, deps);
@@ -122,7 +117,7 @@ export class BlockSet extends BlockReads {
     const planned = { ...foreign, generation, sequence: ++this.#sequence };
     const end = async ({ header, contents, digests }: WrittenBlock): Promise<void> => {
       const block = new Block(this.shard, header, { ...this.#deps, contents });
-      await before?.(header, await copyOfStored(block, this.format));
+      await before?.(header, await copyOfStored(block));
       await this.#exclusively(async () => {
         // Everything was deleted meanwhile, or what had come of it swept away, or another one has come.
         if (this.#arriving !== intake) throw mustBeSentAgain();
@@ -396,7 +391,7 @@ export class BlockSet extends BlockReads {
   ): Promise<BlockHeader | undefined> {
     const plan: FlushPlan = { ...span, generation: this.#generations.take(span.startMs) };
     const pace = this.pace();
-    const fill: Fill = (sink) => new BlockWriter(plan, sink, pace, this.format).write(series(pace));
+    const fill: Fill = (sink) => new BlockWriter(plan, sink, pace).write(series(pace));
     const header = await this.#replace(replaced, plan, fill, alongside);
     if (header !== undefined) this.#metrics?.compactions.inc();
     return header;

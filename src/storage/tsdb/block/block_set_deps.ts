@@ -1,5 +1,5 @@
 import type { Clock, Logger } from '../../../lib/base/index.ts';
-import type { DataFormat, Split } from '../../../lib/model/index.ts';
+import type { Split } from '../../../lib/model/index.ts';
 import type { StoreEngine } from '../engine.ts';
 import type { History } from '../retention/history.ts';
 import type { BlockHeader } from './format/block_header.ts';
@@ -18,8 +18,6 @@ export interface EngineLayout {
 export interface BlockSetDeps {
   readonly engine: StoreEngine;
   readonly engineLayout?: EngineLayout | undefined;
-  /** By default the newest. */
-  readonly format?: { readonly written: DataFormat };
   readonly cache: ByteCache;
   readonly clock: Clock;
   readonly log: Logger;

@@ -151,11 +151,9 @@ class BlockRepair {
     const readable = { header, stream: (pace: Pace) => block.salvage(pace) };
     const plan = { startMs, lengthMs, epoch, sequence, generation: generations.take(startMs) };
     const series = mergedStream([readable], [], this.#pace);
-    await this.#storage.write(
-      plan,
-      (sink) => new BlockWriter(plan, sink, this.#pace, this.#deps.format?.written).write(series),
-      [headerRemoval(shard, header)],
-    );
+    await this.#storage.write(plan, (sink) => new BlockWriter(plan, sink, this.#pace).write(series), [
+      headerRemoval(shard, header),
+    ]);
   }
 
   #rangesOf(block: BlockId): KeyRange[] {

@@ -3,12 +3,11 @@
  * the WAL. Another replica gets the same parts. docs/formats/wal-frame.md draws the parts.
  */
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import type { DataFormat, HistogramColumn, Labels } from '../../../lib/model/index.ts';
+import type { HistogramColumn, Labels } from '../../../lib/model/index.ts';
 import type { HeadPart } from '../wal/head_part.ts';
 import { snapshotKindMin } from '../wal/record.ts';
 import type { ChunkSnapshotWriter } from './chunk_snapshot.ts';
 import { writeColumn } from './column_codec.ts';
-import type { HeadExport } from './head_export.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { SampleColumn } from './sample_column.ts';
@@ -24,14 +23,8 @@ const seriesPerStep = 1024;
 
 /** The receiver may have to decode a transferred part, which it does in one step. */
 const transferredSamplesMax = 200_000;
-/** About what a sample takes that is sent by itself. */
-const looseSampleBytes = 20;
 
 const PartKind = { series: snapshotKindMin, blocks: snapshotKindMin + 1 } as const;
-
-/** Release 0.5.0 reads these only sample by sample. */
-const looseExtras = (format: DataFormat): number =>
-  format === '0.5' ? SeriesExtra.outOfOrder | SeriesExtra.histograms : 0;
 
 /** Samples of one series and one epoch. The columns are lent until the next step. */
 export interface LooseSamples {
@@ -63,14 +56,9 @@ export class HeadSnapshots {
   /**
    * The parts with a shard's series up to WAL number `throughId`, each as it is when its part is put together: what
    * is appended between two steps may be in later parts. Parts are lent until the next step; `undefined` is a chance
-   * to pause. Series that are in none are noted in `loose`. Nothing may be deleted or flushed before the end.
+   * to pause. Nothing may be deleted or flushed before the end.
    */
-  *parts(
-    shard: number,
-    throughId: number,
-    loose: number[],
-    format: DataFormat = '0.6',
-  ): Generator<ByteWriter | undefined, void> {
+  *parts(shard: number, throughId: number): Generator<ByteWriter | undefined, void> {
     const { series } = this.#index;
     const chunks = this.#samples.chunks.snapshotWriter();
     const body = this.#body;
@@ -88,14 +76,10 @@ export class HeadSnapshots {
         const i = slot & pageMask;
         const id = page.id[i] as number;
         if (id === 0 || id > throughId) continue;
-        if (((page.extras[i] as number) & looseExtras(format)) !== 0) {
-          loose.push(refs[k] as number);
-          continue;
-        }
         if (this.#samples.isEmpty(slot)) continue;
         const before = body.length;
         body.varsint(id - previousId);
-        this.#writeSeries(slot, this.#outOfOrderOf(slot, format), chunks, body);
+        this.#writeSeries(slot, this.#outOfOrderOf(slot), chunks, body);
         work += (body.length - before) / (this.#samples.histogramsOf(slot) ? histogramBytesFactor : 1);
         previousId = id;
       }
@@ -118,34 +102,27 @@ export class HeadSnapshots {
 
   /**
    * A shard's series for another replica, in parts of about `bytesMax` that are complete in themselves and lent until the next
-   * step. `onLoose` gets the samples that `format` has no place for in the same step, because a later one may find them in the chunks.
+   * step.
    */
-  *transfer(
-    shard: number,
-    bytesMax: number,
-    format: DataFormat,
-    onLoose: (samples: HeadExport) => void,
-  ): Generator<HeadPart, void> {
+  *transfer(shard: number, bytesMax: number): Generator<HeadPart, void> {
     const { series } = this.#index;
-    const [body, part, column] = [new ByteWriter(), new ByteWriter(), new SampleColumn()];
+    const [body, part] = [new ByteWriter(), new ByteWriter()];
     const refs = this.#index.refs(shard);
     for (let k = 0; k < refs.length; ) {
       const chunks = this.#samples.chunks.snapshotWriter();
       const labels: Labels[] = [];
-      let [oldestMs, newestMs, looseCount] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY, 0];
+      let [oldestMs, newestMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
       chunks.begin();
       body.reset();
       const stepEnd = Math.min(refs.length, k + seriesPerStep);
       for (let count = 0; k < stepEnd && count < transferredSamplesMax; k++) {
-        if (body.length + looseCount * looseSampleBytes >= bytesMax) break;
+        if (body.length >= bytesMax) break;
         const slot = series.slotOf(refs[k] as number);
         const [page, i] = [slot < 0 ? undefined : series.page(slot), slot & pageMask];
         if (page?.shard[i] !== shard) continue;
-        const extras = (page.extras[i] as number) & looseExtras(format);
-        if (extras !== 0) looseCount += this.#exportLoose(slot, extras, column, onLoose);
-        const outOfOrder = this.#outOfOrderOf(slot, format);
+        const outOfOrder = this.#outOfOrderOf(slot);
         const size = this.#samples.chunks.size(page, i) + outOfOrder.count;
-        if ((extras & SeriesExtra.histograms) !== 0 || size === 0) continue;
+        if (size === 0) continue;
         count += size;
         labels.push(this.#index.labels(slot));
         oldestMs = Math.min(oldestMs, this.#samples.chunks.oldestMs(page, i), outOfOrder.oldestMs);
@@ -162,43 +139,12 @@ export class HeadSnapshots {
     }
   }
 
-  /** Returns the number of samples. */
-  #exportLoose(
-    slot: number,
-    extras: number,
-    column: SampleColumn,
-    onLoose: (samples: HeadExport) => void,
-  ): number {
-    if ((extras & SeriesExtra.histograms) === 0) this.#samples.readOutOfOrder(slot, column);
-    else
-      this.#samples.readAll(
-        slot,
-        Number.NEGATIVE_INFINITY,
-        Number.POSITIVE_INFINITY,
-        OutOfOrder.both,
-        column,
-      );
-    const { times, values, epochs, count } = column;
-    const [histograms, startTimes] = [column.histograms, this.#samples.startTimes(slot, column)];
-    onLoose({
-      labels: this.#index.labels(slot),
-      epoch: 0,
-      epochs,
-      times,
-      values,
-      count,
-      histograms,
-      startTimes,
-    });
-    return count;
-  }
-
   /** The winning out-of-order samples that go with the series' chunks. The column is lent until the next call. */
-  #outOfOrderOf(slot: number, format: DataFormat): SampleColumn {
+  #outOfOrderOf(slot: number): SampleColumn {
     const column = this.#outOfOrder;
     const extras = this.#index.series.page(slot).extras[slot & pageMask] as number;
     column.clear();
-    if (format === '0.5' || (extras & SeriesExtra.outOfOrder) === 0) return column;
+    if ((extras & SeriesExtra.outOfOrder) === 0) return column;
     this.#samples.readOutOfOrder(slot, column);
     column.sort();
     column.keepHighest();
@@ -225,7 +171,7 @@ export class HeadSnapshots {
     if (page.tailCount[i] !== 0) chunks.write(page, i, into);
   }
 
-  /** All samples of the series that `parts` has left out, out-of-order ones too, in a form that an append can take. */
+  /** All samples of these series, out-of-order ones too, in a form that an append can take. */
   *loose(refs: readonly number[]): Generator<LooseSamples, void> {
     const { series } = this.#index;
     const column = new SampleColumn();

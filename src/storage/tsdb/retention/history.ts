@@ -4,7 +4,6 @@
  */
 import {
   compileScope,
-  type DataFormat,
   type HistoryInForce,
   type HistoryRules,
   keptMs,
@@ -24,8 +23,6 @@ export interface ClusterHistory {
   readonly hasQuorum: boolean;
   /** False until the rules are known, because they limit the length of blocks. */
   readonly allowsLongBlocks: boolean;
-  /** What every node can read. */
-  readonly format?: DataFormat;
 }
 
 export interface NodeRetention {

@@ -180,7 +180,6 @@ export class ShardHead {
     const { head, log, exemplars } = this.#deps;
     const incarnation = this.incarnation;
     await this.#deps.snapshotter.run({
-      format: this.#deps.blocks.format,
       head,
       log,
       exemplars,

@@ -107,7 +107,6 @@ export class TsdbShard implements ShardStore {
     this.syncTarget = new SyncTarget(shard, {
       head,
       log,
-      blocks,
       commit,
       payload,
       pastChanges,
@@ -244,11 +243,11 @@ export class TsdbShard implements ShardStore {
     { epoch, mayWait = false, bypassOutOfOrder = false }: AppendOptions,
     encoded: EncodedColumns | undefined,
   ): Promise<unknown> {
-    const { blocks, commit, log, payload } = this.#deps;
+    const { commit, log, payload } = this.#deps;
     const { replicate } = this.#writer;
     // While the followers store the record, it can share the commit of records from other owners.
     const isDeferred = !mayWait && replicate !== undefined && !commit.syncsEveryWrite;
-    const encode = (): void => encodeSamples(payload, parts, blocks.format, encoded);
+    const encode = (): void => encodeSamples(payload, parts, encoded);
     const written = this.#writer.write(epoch, newestMs, encode, { mayWait: mayWait || isDeferred, origin });
     if (replicate === undefined) return written;
     const stamp = log.stamps.lastOwn;

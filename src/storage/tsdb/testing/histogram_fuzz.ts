@@ -22,7 +22,7 @@ export function fuzzHistograms(seed: number, rounds: number): number {
   const samples = histogramSeries(seed, count);
   const packed = PackedHistograms.of(samples);
   const [record, page, snapshot] = [new ByteWriter(), new ByteWriter(), new ByteWriter()];
-  packed.write(record, '0.6');
+  packed.write(record);
   encodeHistograms(HistogramColumn.of(samples), page);
   headOf(packed).write(snapshot);
   let refused = 0;

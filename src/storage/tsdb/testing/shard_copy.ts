@@ -11,7 +11,6 @@ const allTime = [{ fromMs: -Infinity, toMs: Infinity }];
 export async function* copyShard({ syncSource }: ShardStore): AsyncGenerator<ExportedBatch | BlockCopy> {
   const copied = new Set<BlockHeader>();
   yield* syncSource.blocks(allTime, copied);
-  for (const part of syncSource.head())
-    yield* part instanceof Uint8Array ? batchesOfPart(decodeHeadPart(part)) : [part];
+  for (const part of syncSource.head()) yield* batchesOfPart(decodeHeadPart(part));
   yield* syncSource.blocks(allTime, copied);
 }

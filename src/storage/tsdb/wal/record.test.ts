@@ -4,14 +4,7 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  FloatHistogram,
-  Labels,
-  Matcher,
-  MatchType,
-  PackedHistograms,
-} from '../../../lib/model/index.ts';
+import { FloatHistogram, Labels, Matcher, MatchType, PackedHistograms } from '../../../lib/model/index.ts';
 import { readDefinitions, writeDefinitions } from './definitions.ts';
 import { decodeFrame, encodeFrame, frameVersion } from './frame.ts';
 import {
@@ -83,9 +76,9 @@ function partsOf(drawn: Drawn): SampleParts {
   };
 }
 
-function payloadOf(parts: SampleParts, format?: DataFormat): Uint8Array<ArrayBuffer> {
+function payloadOf(parts: SampleParts): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
-  encodeSamples(writer, parts, format);
+  encodeSamples(writer, parts);
   return writer.finish();
 }
 
@@ -320,42 +313,39 @@ test('a record of version 1 is read as it was written', async () => {
 function goldenEntries(): [Uint8Array, Uint8Array][] {
   const up = Labels.fromRecord({ __name__: 'up', instance: 'host:9100', job: 'node' });
   const metadata = { metric: 'up', type: 'gauge', unit: '', help: 'Is it there?' };
-  const samples = payloadOf(
-    {
-      epoch: 7,
-      newSeries: [
-        { id: 300, labels: up },
-        { id: 301, labels: Labels.fromRecord({ __name__: 'down' }) },
-      ],
-      count: 3,
-      ids: Uint32Array.of(300, 301, 2),
-      times: Float64Array.of(1_700_000_000_123, 1_700_000_000_123, 1_699_999_999_000),
-      values: new Float64Array(BigUint64Array.of(0x7ff0000000000002n, 0n, 0x3ff8000000000000n).buffer),
-      histograms: PackedHistograms.of([
-        null,
-        new FloatHistogram({
-          schema: 1,
-          count: 3,
-          sum: 4.5,
-          positiveSpans: [{ offset: -1, length: 2 }],
-          positiveBuckets: Float64Array.of(1, 2),
-          isInteger: true,
-        }),
-        null,
-      ]),
-      startTimes: Float64Array.of(0, 1_699_000_000_000, 0),
-      exemplars: [
-        {
-          id: 300,
-          labels: Labels.fromRecord({ trace_id: 'abc' }),
-          value: 0.25,
-          timestampMs: 1_700_000_000_100,
-        },
-      ],
-      metadata: [metadata],
-    },
-    '0.5',
-  );
+  const samples = payloadOf({
+    epoch: 7,
+    newSeries: [
+      { id: 300, labels: up },
+      { id: 301, labels: Labels.fromRecord({ __name__: 'down' }) },
+    ],
+    count: 3,
+    ids: Uint32Array.of(300, 301, 2),
+    times: Float64Array.of(1_700_000_000_123, 1_700_000_000_123, 1_699_999_999_000),
+    values: new Float64Array(BigUint64Array.of(0x7ff0000000000002n, 0n, 0x3ff8000000000000n).buffer),
+    histograms: PackedHistograms.of([
+      null,
+      new FloatHistogram({
+        schema: 1,
+        count: 3,
+        sum: 4.5,
+        positiveSpans: [{ offset: -1, length: 2 }],
+        positiveBuckets: Float64Array.of(1, 2),
+        isInteger: true,
+      }),
+      null,
+    ]),
+    startTimes: Float64Array.of(0, 1_699_000_000_000, 0),
+    exemplars: [
+      {
+        id: 300,
+        labels: Labels.fromRecord({ trace_id: 'abc' }),
+        value: 0.25,
+        timestampMs: 1_700_000_000_100,
+      },
+    ],
+    metadata: [metadata],
+  });
   const deletion = new ByteWriter();
   const matchers = [Matcher.create(MatchType.Regexp, '__name__', 'up|down')];
   encodeDeletion(deletion, { matchers, fromMs: 1000, toMs: Number.POSITIVE_INFINITY });
@@ -378,12 +368,20 @@ function goldenEntries(): [Uint8Array, Uint8Array][] {
   ];
 }
 
+function contentsOf(payload: Uint8Array): object {
+  const record = new RecordReader().read(payload);
+  assert.ok(record.kind === 'samples');
+  const { times, values, startTimes, histograms } = record.columns;
+  return { ...record, columns: [times, values, startTimes, histograms?.toArray()] };
+}
+
 test('entries of version 2 are written and read as in the golden file', async () => {
   const file = await golden('./testdata/log-v2.hex');
   const hex = (bytes: Uint8Array | undefined): string => Buffer.from(bytes ?? []).toString('hex');
   for (const [i, [key, value]] of goldenEntries().entries()) {
     assert.equal(hex(key), hex(file[i * 2]));
-    assert.equal(hex(value), hex(file[i * 2 + 1]));
+    // The first has a whole histogram, which is only read.
+    if (i > 0) assert.equal(hex(value), hex(file[i * 2 + 1]));
   }
   const entry = (i: number): [Uint8Array, Uint8Array] => [
     file[i * 2] as Uint8Array,
@@ -394,6 +392,9 @@ test('entries of version 2 are written and read as in the golden file', async ()
   const samples = new RecordReader().read(frame.payload);
   assert.ok(samples.kind === 'samples');
   assert.deepEqual([...samples.columns.ids.subarray(0, 3)], [300, 301, 2]);
+  const present = decodeFrame(...(goldenEntries()[0] ?? assert.fail()));
+  assert.ok(present.ok);
+  assert.deepEqual(contentsOf(frame.payload), contentsOf(present.payload));
   assert.equal(readDefinitionsValue(...entry(2))[0]?.labels.get('job'), 'node');
   assert.equal(readState(...entry(3)).nextId, 302);
   assert.equal(readMetadataValue(...entry(4)).help, 'Is it there?');

@@ -6,7 +6,6 @@
 import { assert, type ByteWriter } from '../../../lib/base/index.ts';
 import {
   type BatchMetadata,
-  type DataFormat,
   type Labels,
   type Matcher,
   MatchType,
@@ -123,18 +122,12 @@ export interface EncodedColumns {
 }
 
 /** `encoded` must be the times and values of `parts`. */
-export function encodeSamples(
-  into: ByteWriter,
-  parts: SampleParts,
-  format: DataFormat = '0.6',
-  encoded?: EncodedColumns,
-): void {
-  const histogramsFlag = format === '0.5' ? RecordFlag.WholeHistograms : RecordFlag.Histograms;
+export function encodeSamples(into: ByteWriter, parts: SampleParts, encoded?: EncodedColumns): void {
   const { count, histograms, startTimes, exemplars = [], metadata = [] } = parts;
   into.u8(RecordKind.Samples);
   const flagsAt = into.length;
   into.u8(
-    (histograms === undefined ? 0 : histogramsFlag) |
+    (histograms === undefined ? 0 : RecordFlag.Histograms) |
       (startTimes === undefined ? 0 : RecordFlag.StartTimes) |
       (exemplars.length === 0 ? 0 : RecordFlag.Exemplars) |
       (metadata.length === 0 ? 0 : RecordFlag.Metadata),
@@ -150,7 +143,7 @@ export function encodeSamples(
   }
   if (histograms !== undefined) {
     assert(histograms.length === count, `${histograms.length} histograms for ${count} samples`);
-    histograms.write(into, format);
+    histograms.write(into);
   }
   if (startTimes !== undefined && count > 0) writeTimes(into, startTimes, count);
   if (exemplars.length > 0) writeExemplars(into, exemplars);
@@ -179,21 +172,10 @@ export function encodeDeletion(into: ByteWriter, { matchers, fromMs, toMs }: Del
   }
 }
 
-/** In the format of release 0.5.0, the IDs of the part's series must be consecutive. */
-export function encodeHeadPartRecord(
-  into: ByteWriter,
-  ids: readonly number[],
-  part: Uint8Array,
-  format: DataFormat,
-): void {
-  if (format === '0.5') {
-    into.u8(RecordKind.NewHeadPart);
-    into.varint(ids[0] as number);
-  } else {
-    into.u8(RecordKind.HeadPart);
-    into.varint(ids.length);
-    for (const [i, id] of ids.entries()) into.varsint(id - (ids[i - 1] ?? 0));
-  }
+export function encodeHeadPartRecord(into: ByteWriter, ids: readonly number[], part: Uint8Array): void {
+  into.u8(RecordKind.HeadPart);
+  into.varint(ids.length);
+  for (const [i, id] of ids.entries()) into.varsint(id - (ids[i - 1] ?? 0));
   into.raw(part);
 }
 

@@ -74,7 +74,6 @@ export interface WalLineage {
 }
 
 export interface ShardWalDeps {
-  readonly format?: { readonly marker: KeyOperation };
   readonly lineage?: WalLineage | undefined;
   readonly commit: GroupCommit;
   readonly metrics: WalMetrics;
@@ -134,7 +133,7 @@ export class ShardWal {
       // A failure is reported by the writes that follow.
       save: (state) =>
         void deps.commit
-          .write([...(deps.format ? [deps.format.marker] : []), stampsOperation(shard, state)], {
+          .write([stampsOperation(shard, state)], {
             mayWait: true,
             isKept: true,
           })

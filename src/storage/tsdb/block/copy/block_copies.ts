@@ -4,7 +4,6 @@
  */
 
 import type { Pace } from '../../../../lib/base/index.ts';
-import type { DataFormat } from '../../../../lib/model/index.ts';
 import type { Block } from '../block.ts';
 import { mergedStream } from '../compaction/compaction.ts';
 import { isDamage } from '../errors.ts';
@@ -18,7 +17,6 @@ import { readHead, withDigests } from './block_head.ts';
 import { copiesOfSeries } from './memory_block.ts';
 
 interface CopiedSet {
-  readonly format: DataFormat;
   readonly copies: BlockCopies;
   readonly digests: BlockDigests;
   readonly deletions: readonly Tombstone[];
@@ -61,15 +59,10 @@ export class BlockCopies {
         const { deletions } = set;
         const { lastDeletion } = set.copies;
         if (set.hasDeletions(header) || block.share !== undefined)
-          for await (const copy of copiesOfSeries(
-            header,
-            mergedStream([block], deletions, pace),
-            pace,
-            set.format,
-          ))
+          for await (const copy of copiesOfSeries(header, mergedStream([block], deletions, pace), pace))
             yield { ...copy, lastDeletion };
         else {
-          const copy = await copyOfStored(block, set.format);
+          const copy = await copyOfStored(block);
           const { file } = copy;
           yield {
             ...copy,

@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type DataFormat, Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
 import type { BlockSet } from '../block_set.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { blockRangeMs } from '../limits.ts';
 import { copyBlocks, everything, inOrder, oneSeries, openSet, shown } from '../testing/fixtures.ts';
 import type { BlockCopy } from './block_copy.ts';
+import { copyOfBlock } from './block_copy.ts';
 import { readHead } from './block_head.ts';
 import type { BlockIntake } from './block_intake.ts';
 
@@ -16,12 +17,8 @@ const isUp = Matcher.create(MatchType.Equal, '__name__', 'up');
 const isDown = Matcher.create(MatchType.Equal, '__name__', 'down');
 
 /** Some hundred series, so that there are several pages and, with columns of noise, several pieces. */
-async function filledSet(
-  disk = new MemoryDisk(),
-  written: DataFormat = '0.6',
-  blocks = 3,
-): Promise<BlockSet> {
-  const set = await openSet(disk, { format: { written } });
+async function filledSet(disk = new MemoryDisk(), blocks = 3): Promise<BlockSet> {
+  const set = await openSet(disk);
   for (let at = 0; at < blocks; at++) {
     const series = Array.from({ length: 800 }, (_, i) =>
       oneSeries(
@@ -43,6 +40,10 @@ async function firstCopy(set: BlockSet, take: (copy: BlockCopy) => Promise<void>
   }
 }
 
+async function firstAsItems(set: BlockSet, take: (copy: BlockCopy) => Promise<void>): Promise<void> {
+  await take(await copyOfBlock(set.local[0] ?? assert.fail()));
+}
+
 async function piecesOf(copy: BlockCopy): Promise<Uint8Array[]> {
   const pieces: Uint8Array[] = [];
   for await (const piece of copy.pieces()) pieces.push(piece);
@@ -52,10 +53,10 @@ async function piecesOf(copy: BlockCopy): Promise<Uint8Array[]> {
 /** Begins to take the first block of a filled set. */
 async function begun(
   to: BlockSet,
-  format?: DataFormat,
+  withCopy = firstCopy,
 ): Promise<{ intake: BlockIntake; pieces: Uint8Array[] }> {
   let result: { intake: BlockIntake; pieces: Uint8Array[] } | undefined;
-  await firstCopy(await filledSet(undefined, format, 1), async (copy) => {
+  await withCopy(await filledSet(undefined, 1), async (copy) => {
     const intake = await to.receive(copy.head);
     if (intake !== undefined) result = { intake, pieces: await piecesOf(copy) };
   });
@@ -157,7 +158,7 @@ test('a crash on the way leaves nothing', async () => {
 
 test('pieces of items may come twice, and none may be missing or damaged', async () => {
   const set = await openSet();
-  const { intake, pieces } = await begun(set, '0.5');
+  const { intake, pieces } = await begun(set, firstAsItems);
   const [first, second, ...others] = pieces as [Uint8Array, Uint8Array, ...Uint8Array[]];
   await assert.rejects(intake.put(second), { code: 'window_damaged' });
   await intake.put(first);
@@ -187,7 +188,7 @@ test('a page that is not what was written is not passed on', async () => {
   const disk = new MemoryDisk();
   await filledSet(disk);
   disk.files.flipBit(disk.files.names[0] ?? '', 50);
-  await firstCopy(await openSet(disk, { format: { written: '0.5' } }), async (copy) => {
+  await firstAsItems(await openSet(disk), async (copy) => {
     await assert.rejects(piecesOf(copy), { code: 'window_damaged' });
   });
   const to = await openSet();
@@ -198,7 +199,7 @@ test('a page that is not what was written is not passed on', async () => {
 test('a file arrives byte for byte, with its pieces in any order and repeated', async () => {
   const disks = [new MemoryDisk(), new MemoryDisk()] as const;
   const to = await openSet(disks[1]);
-  await firstCopy(await filledSet(disks[0], '0.6', 1), async (copy) => {
+  await firstCopy(await filledSet(disks[0], 1), async (copy) => {
     const intake = (await to.receive(copy.head)) ?? assert.fail();
     const pieces = await piecesOf(copy);
     assert.ok(pieces.length > 1);

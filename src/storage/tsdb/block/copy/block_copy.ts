@@ -3,7 +3,6 @@
  * receiver stores it under a generation and a sequence of its own. docs/formats/block-index.md has the layout.
  */
 import { crc32 } from 'node:zlib';
-import type { DataFormat } from '../../../../lib/model/index.ts';
 import type { Block } from '../block.ts';
 import type { BlockSink, WrittenBlock } from '../stored/contents.ts';
 import { FileContents } from '../stored/file_reader.ts';
@@ -39,12 +38,12 @@ export async function copyOfBlock(block: Block): Promise<BlockCopy> {
   return { head, samples: header.samples, pieces: () => piecesOf(block) };
 }
 
-/** Like `copyOfBlock`, but as the block's file if it has one and the other replicas can take it. */
-export async function copyOfStored(block: Block, format: DataFormat): Promise<BlockCopy> {
+/** Like `copyOfBlock`, but as the block's file if it has one. */
+export async function copyOfStored(block: Block): Promise<BlockCopy> {
   const { header, source } = block;
   const { contents } = source;
   const copy = await copyOfBlock(block);
-  if (format === '0.5' || header.file === undefined || !(contents instanceof FileContents)) return copy;
+  if (header.file === undefined || !(contents instanceof FileContents)) return copy;
   const trailer = await contents.readRange(header.pageBytes + header.indexBytes, header.file.trailerBytes);
   const items = new FileItems(header, trailer);
   const verify = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** A block as a sequence of its items. This serves blocks that are no local file, backups, and release 0.5.0. */
+/** A block as a sequence of its items. This serves blocks that are no local file, and backups. */
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import type { Block } from '../block.ts';

@@ -24,7 +24,7 @@ export async function copyOfSeries(
   { startMs, lengthMs, epoch }: Span,
   series: AsyncIterable<FlushSeries>,
   pace: Pace,
-  format: DataFormat,
+  format?: DataFormat,
 ): Promise<BlockCopy | undefined> {
   const plan = { startMs, lengthMs, epoch, generation: 0, sequence: 0, skipsDigests: true };
   const written = await new BlockWriter(plan, new MemoryContents(), pace, format).write(series);
@@ -36,7 +36,6 @@ export async function* copiesOfSeries(
   span: Span,
   series: AsyncGenerator<FlushSeries>,
   pace: Pace,
-  format: DataFormat,
 ): AsyncGenerator<BlockCopy> {
   async function* some(): AsyncGenerator<FlushSeries> {
     for (let count = 0, samples = 0; count < copyMax.series && samples < copyMax.samples; count++) {
@@ -48,7 +47,7 @@ export async function* copiesOfSeries(
   }
   try {
     for (;;) {
-      const copy = await copyOfSeries(span, some(), pace, format);
+      const copy = await copyOfSeries(span, some(), pace);
       if (copy === undefined) return;
       yield copy;
     }

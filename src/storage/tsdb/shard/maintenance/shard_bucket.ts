@@ -159,7 +159,7 @@ export class ShardBucket {
       const written =
         only !== undefined && !(await stage.changes(only, pace))
           ? await this.#copy(only, sink, pace)
-          : await new BlockWriter(plan, sink, pace, this.#set.format).write(
+          : await new BlockWriter(plan, sink, pace).write(
               stage.applied(mergedStream(group, tombstones, pace)),
             );
       if (written === undefined) return undefined;
@@ -215,7 +215,7 @@ export class ShardBucket {
     this.#recalled = block.header;
     return this.#reading([block], async (tombstones, pace) => {
       const copies = isFiltered
-        ? copiesOfSeries(block.header, mergedStream([block], tombstones, pace), pace, this.#set.format)
+        ? copiesOfSeries(block.header, mergedStream([block], tombstones, pace), pace)
         : [await copyOfBlock(block)];
       for await (const copy of copies) await store(copy);
     }).finally(() => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../../lib/base/index.ts';
-import { type DataFormat, Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
 import { batchOf, type Row, storeOptions } from '../../testing/fixtures.ts';
 import { histogramSeries } from '../../testing/histogram_series.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
@@ -16,8 +16,8 @@ const steps = 900;
 const timeOf = (step: number): number => 7_200_000 + (step - 600) * 1000;
 const nowMs = timeOf(steps);
 
-async function open(disk = new MemoryDisk(), format: DataFormat = '0.6') {
-  const options = storeOptions({ openEngine: disk.openEngine, format, snapshotSamplesMin: 1 });
+async function open(disk = new MemoryDisk()) {
+  const options = storeOptions({ openEngine: disk.openEngine, snapshotSamplesMin: 1 });
   const store = await openStoreDirectory('', options);
   return { shard: await store.openShard(0), [Symbol.asyncDispose]: () => store.close() };
 }
@@ -114,21 +114,20 @@ test('out-of-order samples are compressed', async () => {
   assert.ok(samples === 600 && walBytes < 300, `${samples} samples in ${walBytes} bytes`);
 });
 
-test('in the format of 0.5.0, only new series are logged as a part, and complete ones are not appended again', async () => {
+test('the batches of a part leave out the series that are complete', async () => {
   const disk = new MemoryDisk();
-  await using sender = await open(undefined, '0.5');
-  await using receiver = await open(disk, '0.5');
+  await using sender = await open();
+  await using receiver = await open(disk);
   await append(sender.shard, [counter('a', 50), counter('b', 50)]);
   await sendHead(sender.shard, receiver.shard);
   await append(sender.shard, [counter('b', 60)]);
   const [part] = [...sender.shard.syncSource.head()] as [Uint8Array];
-  assert.equal(receiver.shard.syncTarget.appendHeadPart(part, {}, nowMs), undefined);
   const batches = [...receiver.shard.syncTarget.batchesOf(part)];
   assert.deepEqual(
     batches.flatMap(({ series }) => Array.from(series, ({ metricName }) => metricName)),
     ['b'],
   );
   await append(receiver.shard, batches);
-  await using restarted = await open(disk.copy(), '0.5');
+  await using restarted = await open(disk.copy());
   assert.deepEqual(await printed(restarted.shard), await printed(sender.shard));
 });

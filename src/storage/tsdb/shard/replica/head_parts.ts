@@ -1,6 +1,6 @@
 /** Sends a head to another replica in its compressed form, and takes it in there. */
 import { ByteFormatError } from '../../../../lib/base/index.ts';
-import { type DataFormat, SymbolTable } from '../../../../lib/model/index.ts';
+import { SymbolTable } from '../../../../lib/model/index.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import { HeadStore } from '../../memory/head_store.ts';
@@ -11,25 +11,10 @@ import { Batches, type ExportedBatch } from './export.ts';
 const partBytes = 256 << 10;
 const batchSamples = 20_000;
 
-/**
- * Encoded parts, and for release 0.5.0 batches with the other samples. Series may come and go between the steps, and samples
- * that are flushed meanwhile may be left out.
- */
-export function* sendHead(
-  shard: number,
-  head: HeadStore,
-  format: DataFormat,
-): Generator<Uint8Array | ExportedBatch> {
-  const batches = new Batches(batchSamples);
-  const full: ExportedBatch[] = [];
-  const parts = head.snapshots.transfer(shard, partBytes, format, (samples) =>
-    full.push(...batches.add(samples)),
-  );
-  for (const part of parts) {
+/** Series may come and go between the steps, and samples that are flushed meanwhile may be left out. */
+export function* sendHead(shard: number, head: HeadStore): Generator<Uint8Array> {
+  for (const part of head.snapshots.transfer(shard, partBytes))
     if (part.series.length > 0) yield encodeHeadPart(part);
-    yield* full.splice(0);
-  }
-  yield* batches.rest();
 }
 
 /** `refs` are those of the part's series, in their order. Throws ByteFormatError. */

@@ -20,7 +20,7 @@ const spareReaders: { readonly reader: RecordReader; readonly capacity: number }
 const spareSamplesMax = 1 << 18;
 let spareSamples = 0;
 
-interface ReplicaBatch {
+export interface ReplicaBatch {
   readonly batch: WriteBatch;
   readonly epoch: number;
   readonly encoded: EncodedColumns | undefined;

@@ -3,13 +3,7 @@
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  isStaleAt,
-  type Labels,
-  PackedHistograms,
-  type WriteBatch,
-} from '../../../../lib/model/index.ts';
+import { isStaleAt, type Labels, PackedHistograms, type WriteBatch } from '../../../../lib/model/index.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
@@ -30,7 +24,6 @@ export function repeatedRecord(
   verdicts: Uint8Array | undefined,
   head: HeadStore,
   shard: number,
-  format: DataFormat,
 ): Uint8Array<ArrayBuffer> {
   const { refs, timestamps, values } = batch;
   const ids = new Uint32Array(refs.length);
@@ -63,18 +56,14 @@ export function repeatedRecord(
     count++;
   }
   const histograms = batch.histograms?.pick(picks);
-  return recordOf(
-    payload,
-    {
-      ...noSamples,
-      count,
-      ids,
-      times,
-      values: new Float64Array(words.buffer),
-      ...(histograms && { histograms }),
-    },
-    format,
-  );
+  return recordOf(payload, {
+    ...noSamples,
+    count,
+    ids,
+    times,
+    values: new Float64Array(words.buffer),
+    ...(histograms && { histograms }),
+  });
 }
 
 export function looseRecord({
@@ -98,12 +87,8 @@ export function looseRecord({
   };
 }
 
-export function recordOf(
-  payload: ByteWriter,
-  parts: SampleParts,
-  format?: DataFormat,
-): Uint8Array<ArrayBuffer> {
+export function recordOf(payload: ByteWriter, parts: SampleParts): Uint8Array<ArrayBuffer> {
   payload.reset();
-  encodeSamples(payload, parts, format);
+  encodeSamples(payload, parts);
   return copyOf(payload);
 }

@@ -82,7 +82,6 @@ export class ShardScan {
       stage,
     );
     const { fromMs: startMs, toMs } = wholeDays(range);
-    const { format } = this.#blocks;
     return this.#blocks.streaming(startMs, toMs, async function* (blocks, tombstones, pace) {
       const mayBeDownsampled =
         startMs < stage.beforeMs || blocks.some(({ header }) => header.resolutionMs !== undefined);
@@ -92,7 +91,7 @@ export class ShardScan {
           if (isWanted === undefined || series.summaries !== undefined) yield series;
       }
       const epoch = epochOf([...blocks, { header: headLayer }]);
-      yield* copiesOfSeries({ startMs, lengthMs: toMs + 1 - startMs, epoch }, wanted(), pace, format);
+      yield* copiesOfSeries({ startMs, lengthMs: toMs + 1 - startMs, epoch }, wanted(), pace);
     });
   }
 

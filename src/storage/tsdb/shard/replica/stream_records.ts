@@ -5,7 +5,6 @@
  */
 import { ByteFormatError, type ByteWriter } from '../../../../lib/base/index.ts';
 import { type Labels, notePrefix } from '../../../../lib/model/index.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { IdSet } from '../../wal/id_set.ts';
 import { type NewSeries, noSamples } from '../../wal/record.ts';
@@ -26,7 +25,6 @@ export interface StreamDeps {
   readonly head: HeadStore;
   readonly log: ShardWal;
   readonly payload: ByteWriter;
-  readonly blocks: Pick<BlockSet, 'format'>;
 }
 
 export interface PreparedRecord {
@@ -96,22 +94,18 @@ export class StreamRecords {
 
   #encode({ epoch, definitions: newSeries, columns, exemplars, metadata }: SamplesRecord): Uint8Array {
     const { count, ids, times, values, histograms, startTimes } = columns;
-    return recordOf(
-      this.#deps.payload,
-      {
-        epoch,
-        newSeries,
-        count,
-        ids,
-        times,
-        values,
-        exemplars,
-        metadata,
-        ...(histograms && { histograms }),
-        ...(startTimes && { startTimes }),
-      },
-      this.#deps.blocks.format,
-    );
+    return recordOf(this.#deps.payload, {
+      epoch,
+      newSeries,
+      count,
+      ids,
+      times,
+      values,
+      exemplars,
+      metadata,
+      ...(histograms && { histograms }),
+      ...(startTimes && { startTimes }),
+    });
   }
 
   #defineRemaining(defined: IdSet, into: NewSeries[]): void {

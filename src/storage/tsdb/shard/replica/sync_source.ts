@@ -1,6 +1,6 @@
 /** Reads what another replica of the shard lacks: WAL records while they are there, and otherwise blocks and the head. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import type { BatchMetadata, DataFormat } from '../../../../lib/model/index.ts';
+import type { BatchMetadata } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockCopy } from '../../block/copy/block_copy.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
@@ -13,7 +13,6 @@ import type { ShardWal } from '../../wal/shard_wal.ts';
 import type { Missing } from '../../wal/stamp_log.ts';
 import { stampAt } from '../../wal/stamp_state.ts';
 import type { Stamp, StampVector } from '../../wal/stamps.ts';
-import type { ExportedBatch } from './export.ts';
 import { samplesOfPart, sendHead } from './head_parts.ts';
 import { looseRecord, recordOf } from './replica_records.ts';
 import { StreamRecords } from './stream_records.ts';
@@ -41,11 +40,6 @@ export class SyncSource {
   constructor(shard: number, deps: Deps) {
     this.#shard = shard;
     this.#deps = deps;
-  }
-
-  /** What the other replicas can read. */
-  get format(): DataFormat {
-    return this.#deps.blocks.format;
   }
 
   /** The stamps that this replica has. */
@@ -78,7 +72,7 @@ export class SyncSource {
         return { bytes, stamp: span.kind === 'stamped' ? stampAt(span, sequence) : undefined };
       const { part, ids } = readHeadPartRecord(bytes);
       return Array.from(samplesOfPart(part, ids), (samples) => ({
-        bytes: recordOf(payload, looseRecord(samples), this.format),
+        bytes: recordOf(payload, looseRecord(samples)),
         stamp: undefined,
       }));
     });
@@ -103,9 +97,9 @@ export class SyncSource {
     return this.#deps.blocks.copies.except(copied, (header) => overlaps(header, ranges));
   }
 
-  /** Encoded parts for `appendHeadPart`, and batches with the other samples. Those flushed meanwhile may be left out. */
-  head(): Iterable<Uint8Array | ExportedBatch> {
-    return sendHead(this.#shard, this.#deps.head, this.format);
+  /** Encoded parts for `appendHeadPart`. Samples that are flushed meanwhile may be left out. */
+  head(): Iterable<Uint8Array> {
+    return sendHead(this.#shard, this.#deps.head);
   }
 
   get headSamples(): number {

@@ -1,7 +1,6 @@
 /** Takes in what a sync brings besides records and blocks, and keeps the shard's stamps. */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { Labels, PastChanges } from '../../../../lib/model/index.ts';
-import type { BlockSet } from '../../block/block_set.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
@@ -25,7 +24,6 @@ interface Deps {
   readonly payload: ByteWriter;
   readonly pastChanges: Pick<PastChanges, 'note'>;
   readonly writer: ShardWriter;
-  readonly blocks: Pick<BlockSet, 'format'>;
   readonly shardTime: {
     noteAppend(nowMs: number): void;
     isOverfull(): boolean;
@@ -159,7 +157,7 @@ export class SyncTarget {
     origin: ForeignOrigin | 'own',
     nowMs: number,
   ): Promise<unknown> | undefined {
-    const { head, log, blocks, commit, payload, pastChanges, writer, shardTime } = this.#deps;
+    const { head, log, commit, payload, pastChanges, writer, shardTime } = this.#deps;
     writer.assertWritable();
     commit.assertHasRoom();
     const part = decodeHeadPart(bytes);
@@ -170,13 +168,12 @@ export class SyncTarget {
     if (refs.some((ref) => ref < 0)) return undefined;
     // A series gets its ID with its first sample.
     const newRefs = refs.filter((ref) => head.idOf(ref) === 0);
-    if (blocks.format === '0.5' && (isBelowFloor || newRefs.length < refs.length)) return undefined;
     if (this.#mergePart(part, refs) === 0) return log.settled();
     for (const ref of newRefs) head.setId(ref, log.nextId());
     pastChanges.note(part.oldestMs, nowMs);
     shardTime.noteAppend(nowMs);
     const ids = refs.map((ref) => head.idOf(ref));
-    const encode = (): void => encodeHeadPartRecord(payload, ids, bytes, blocks.format);
+    const encode = (): void => encodeHeadPartRecord(payload, ids, bytes);
     return Promise.all([
       writer.write(0, part.newestMs, encode, { origin }),
       origin === 'own' && this.#passOn(bytes, newRefs),

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import {
-  type DataFormat,
   Labels as LabelSet,
   type Labels,
   Matcher,
@@ -31,7 +30,6 @@ const endMs = beginMs + steps * (minuteMs / 4);
 class Scene {
   readonly disk = new MemoryDisk();
   readonly spy = new LogSpy();
-  format: DataFormat = '0.6';
   #store: StoreDirectory | undefined;
 
   async open(snapshotSamplesMin = 1): Promise<ShardStore> {
@@ -44,7 +42,6 @@ class Scene {
       openEngine,
       clock,
       log,
-      format: this.format,
       outOfOrderWindowMs,
       snapshotSamplesMin,
     });
@@ -158,29 +155,24 @@ test('other replicas can still fetch the records that a head snapshot covers', a
   await scene.close();
 });
 
-for (const [format, keysMin] of [
-  ['0.5', 6],
-  ['0.6', 3],
-] as const)
-  test(`a shard with an incomplete head snapshot of format ${format} is replayed from its WAL`, async () => {
-    const scene = new Scene();
-    scene.format = format;
-    const shard = await scene.open();
-    await fill(shard, false);
-    await shard.maintain(endMs);
-    const expected = await told(shard);
+test('a shard with an incomplete head snapshot is replayed from its WAL', async () => {
+  const scene = new Scene();
+  const shard = await scene.open();
+  await fill(shard, false);
+  await shard.maintain(endMs);
+  const expected = await told(shard);
+  await scene.close();
+  const snapshot = new Map(scene.keysOf('H').map((key) => [key, scene.disk.value(key) as Uint8Array]));
+  assert.ok(snapshot.size >= 3);
+  for (const missing of [...snapshot.keys()].slice(1)) {
+    for (const [key, value] of snapshot) scene.disk.set(key, value);
+    scene.disk.delete(missing);
+    assert.deepEqual(await told(await scene.open(Number.POSITIVE_INFINITY)), expected);
+    assert.equal(scene.spy.lines.splice(0).length, 1, 'one line says so');
+    assert.deepEqual(scene.keysOf('H'), [], 'it must not stand for other records');
     await scene.close();
-    const snapshot = new Map(scene.keysOf('H').map((key) => [key, scene.disk.value(key) as Uint8Array]));
-    assert.ok(snapshot.size >= keysMin);
-    for (const missing of [...snapshot.keys()].slice(1)) {
-      for (const [key, value] of snapshot) scene.disk.set(key, value);
-      scene.disk.delete(missing);
-      assert.deepEqual(await told(await scene.open(Number.POSITIVE_INFINITY)), expected);
-      assert.equal(scene.spy.lines.splice(0).length, 1, 'one line says so');
-      assert.deepEqual(scene.keysOf('H'), [], 'it must not stand for other records');
-      await scene.close();
-    }
-  });
+  }
+});
 
 test('a head snapshot replaces the previous one when the head has grown by half', async () => {
   const scene = new Scene();

@@ -3,12 +3,10 @@
  * written each time the head has grown by half, so a sample is copied about twice, compressed, before it is flushed.
  */
 import type { ByteWriter, Clock, Pace } from '../../../../lib/base/index.ts';
-import type { DataFormat } from '../../../../lib/model/index.ts';
 import type { ExemplarRing } from '../../memory/exemplar_ring.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
-import { encodeSamples, noSamples, type RecordExemplar, type SampleParts } from '../../wal/record.ts';
+import { encodeSamples, noSamples, type RecordExemplar } from '../../wal/record.ts';
 import type { ShardWal } from '../../wal/shard_wal.ts';
-import { looseRecord } from '../replica/replica_records.ts';
 
 /** Fewer samples are replayed from the WAL in no time. */
 const samplesMinDefault = 8192;
@@ -67,7 +65,6 @@ export interface SnapshotParts {
   readonly exemplars: ExemplarRing;
   /** Where records are put together. */
   readonly payload: ByteWriter;
-  readonly format: DataFormat;
   readonly pace: Pace;
   /** False when the shard was deleted meanwhile. */
   readonly isCurrent: () => boolean;
@@ -150,26 +147,22 @@ export class HeadSnapshotter {
     await parts.define();
     if (!isCurrent()) return;
     await log.snapshot.begin();
-    const loose: number[] = [];
-    for (const part of head.snapshots.parts(shard, throughId, loose, parts.format)) {
+    for (const part of head.snapshots.parts(shard, throughId)) {
       if (!isCurrent()) return;
       if (part !== undefined) await log.snapshot.put(part);
       await pace.pauseIfDue();
     }
-    let looseCount = 0;
-    for (const record of looseRecords(parts, loose)) {
-      if (!isCurrent()) return;
-      looseCount += record.count;
+    if (!isCurrent()) return;
+    const exemplars = exemplarsOf(parts);
+    if (exemplars.length > 0) {
       parts.payload.reset();
-      encodeSamples(parts.payload, record, parts.format);
+      encodeSamples(parts.payload, { ...noSamples, exemplars });
       await log.snapshot.put(parts.payload);
-      await pace.pauseIfDue();
     }
     if (!isCurrent()) return;
     await log.snapshot.finish(start);
     if (!isCurrent()) return;
-    // Loose samples are not written as chunks and cost far more, so they delay the next snapshot more.
-    this.#isMade(before, (head.stats(shard).samples - looseCount) * growth + looseCount);
+    this.#isMade(before, head.stats(shard).samples * growth);
   }
 
   #isMade(samples: number, dueCount: number): void {
@@ -178,19 +171,12 @@ export class HeadSnapshotter {
   }
 }
 
-/** Records for the data that `head.snapshots.parts` omits: exemplars, and some series in the format of release 0.5.0. */
-function* looseRecords(
-  { shard, head, exemplars }: SnapshotParts,
-  refs: readonly number[],
-): Generator<SampleParts> {
-  for (const one of head.snapshots.loose(refs)) yield looseRecord(one);
+function exemplarsOf({ shard, head, exemplars }: SnapshotParts): RecordExemplar[] {
   const all: RecordExemplar[] = [];
   for (const { labels, exemplars: own } of exemplars.select(shard, [[]], -Infinity, Infinity)) {
     const ref = head.find(shard, labels);
     const id = ref < 0 ? 0 : head.idOf(ref);
     if (id !== 0) for (const one of own) all.push({ id, ...one });
   }
-  if (all.length === 0) return;
-  all.sort((a, b) => a.timestampMs - b.timestampMs);
-  yield { ...noSamples, exemplars: all };
+  return all.sort((a, b) => a.timestampMs - b.timestampMs);
 }

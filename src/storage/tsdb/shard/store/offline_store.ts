@@ -17,7 +17,7 @@ import { readSplitRecord, type SplitRecord, writeSplitRecord } from '../../split
 import { batchFrameVersion, decodeFrame } from '../../wal/frame.ts';
 import { fitsSegment, kindRange, shardRange, syncMarker, WalKeyKind } from '../../wal/keys.ts';
 import { RecordKind } from '../../wal/record.ts';
-import { claimFormat, inheritVersion, listShards, storedVersion } from './store_format.ts';
+import { claimFormat, listShards } from './store_format.ts';
 
 /** Where the file system has no hard links, files are copied, and the caller must be able to stop in between. */
 const filesAtOnce = 16;
@@ -115,7 +115,7 @@ export class OfflineStore {
       for (const batch of Map.groupBy(rows.map(putOf), fitsSegment).values()) await to.write(batch, false);
     }
     await target.#setFirstIds(shard, (await readSplitRecord(from)).firstIds[shard]);
-    await inheritVersion(to, await storedVersion(from));
+    await claimFormat(to, target.#path);
     await inheritStoreTime(from, to);
     await to.write([syncMarker], true);
   }

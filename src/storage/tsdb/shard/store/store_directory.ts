@@ -54,7 +54,7 @@ import { HeadSnapshotter, SnapshotPace } from '../restart/snapshotter.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { TsdbShard } from '../tsdb_shard.ts';
 import { Admission } from '../write/admission.ts';
-import { claimFormat, listShards, StoreFormat } from './store_format.ts';
+import { claimFormat, listShards } from './store_format.ts';
 import type { StoreOptions, StoreSettings } from './store_options.ts';
 
 export type { StoreOptions, StoreSettings };
@@ -136,8 +136,8 @@ export async function openStoreDirectory(path: string, options: StoreOptions): P
     }),
   );
   try {
-    const format = new StoreFormat(await claimFormat(engine, path), options.format ?? '0.6');
-    return new EngineStoreDirectory(path, engine, await recoverSplitRecord(engine), format, options);
+    await claimFormat(engine, path);
+    return new EngineStoreDirectory(path, engine, await recoverSplitRecord(engine), options);
   } catch (error) {
     await engine.close();
     throw error;
@@ -149,7 +149,6 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly splitter: StoreSplitter;
   readonly #engine: ReopenableEngine;
   readonly #options: StoreOptions;
-  readonly #format: StoreFormat;
   readonly #clock: Clock;
   readonly #metrics: TsdbMetrics;
   readonly #pastChanges: PastChanges;
@@ -184,16 +183,9 @@ class EngineStoreDirectory implements StoreDirectory {
   });
   #closed: Promise<void> | undefined;
 
-  constructor(
-    path: string,
-    engine: ReopenableEngine,
-    splits: SplitRecord,
-    format: StoreFormat,
-    options: StoreOptions,
-  ) {
+  constructor(path: string, engine: ReopenableEngine, splits: SplitRecord, options: StoreOptions) {
     const { fsync, log, registry } = options;
     this.#engine = engine;
-    this.#format = format;
     this.#options = options;
     this.#clock = options.clock ?? systemClock;
     this.#metrics = tsdbMetrics(registry);
@@ -226,7 +218,6 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#retentionBytes = options.retentionBytes ?? 0;
     this.#blockDeps = {
       engine,
-      format,
       engineLayout: options.engineLayout,
       cache: new ByteCache(options.cacheBytes ?? cacheBytesDefault),
       clock,
@@ -296,7 +287,6 @@ class EngineStoreDirectory implements StoreDirectory {
 
   follow(cluster: ClusterHistory): void {
     this.#rules.follow(cluster);
-    if (cluster.format === '0.6') this.#format.raise(this.#commit);
   }
 
   get history(): History {
@@ -432,7 +422,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   #headSamples(): number {
     // A byte of compressed histograms takes about as long to replay as a float.
-    let samples = this.#format.written === '0.5' ? 0 : this.#head.histogramBytes;
+    let samples = this.#head.histogramBytes;
     for (const shard of this.#shards.keys()) samples += this.#head.stats(shard).samples;
     return samples;
   }
@@ -530,7 +520,6 @@ class EngineStoreDirectory implements StoreDirectory {
       admission: this.#admission,
       log: new ShardWal(shard, {
         commit: this.#commit,
-        format: this.#format,
         metrics: this.#walMetrics,
         lineage: this.splitter.lineage.ofShard(shard),
         log: this.#options.log,

@@ -1,8 +1,7 @@
-/** A store with native histograms, before and after its cluster reaches version 0.6. */
+/** A store with native histograms, and its format version. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { until } from '../../../../lib/base/testing/until.ts';
-import { type DataFormat, Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import { Labels, WriteBatchBuilder } from '../../../../lib/model/index.ts';
 import { storeOptions } from '../../testing/fixtures.ts';
 import { assertSamples, histogramSeries } from '../../testing/histogram_series.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
@@ -20,13 +19,10 @@ const series = [1, 2, 3, 4].map((seed) => ({
   samples: histogramSeries(seed, steps),
 }));
 
-async function open(
-  disk: MemoryDisk,
-  format: DataFormat,
-): Promise<{ store: StoreDirectory; shard: ShardStore }> {
+async function open(disk: MemoryDisk): Promise<{ store: StoreDirectory; shard: ShardStore }> {
   const store = await openStoreDirectory(
     '',
-    storeOptions({ openEngine: disk.openEngine, format, snapshotSamplesMin: 1 }),
+    storeOptions({ openEngine: disk.openEngine, snapshotSamplesMin: 1 }),
   );
   return { store, shard: await store.openShard(0) };
 }
@@ -62,41 +58,27 @@ async function assertComplete(shard: ShardStore): Promise<void> {
   }
 }
 
-const versionOn = (disk: MemoryDisk): number =>
-  disk.value(Buffer.from(storeKey('V')).toString('hex'))?.[0] ?? 0;
+const versionKey = Buffer.from(storeKey('V')).toString('hex');
 
-test('a store writes the formats of 0.5.0 until the cluster is upgraded, and then reads both', async () => {
+test('a store of an earlier version is raised before it takes histograms as columns', async () => {
   const disk = new MemoryDisk();
-  const { store, shard } = await open(disk, '0.5');
-  assert.equal(await append(shard, 0, 50), RecordFlag.WholeHistograms);
-  await shard.flushHead();
-  await append(shard, 50, 100);
-  assert.ok([...shard.syncSource.head()].every((part) => !(part instanceof Uint8Array)));
-  assert.ok(versionOn(disk) < 5);
-  store.follow({ rules: undefined, hasQuorum: true, allowsLongBlocks: true, format: '0.6' });
-  await until('the store is upgraded', () => shard.syncSource.format === '0.6');
-  assert.equal(versionOn(disk), 5);
-  assert.equal(await append(shard, 100, steps), RecordFlag.Histograms);
+  disk.set(versionKey, Uint8Array.of(4));
+  const { store, shard } = await open(disk);
+  assert.equal(disk.value(versionKey)?.[0], 5);
+  assert.equal(await append(shard, 0, steps), RecordFlag.Histograms);
   await store.close();
-
-  // A node starts before it knows the cluster version.
-  const again = await open(disk, '0.5');
-  await assertComplete(again.shard);
-  await again.shard.syncTarget.merge(new Map([[1, 1]]));
-  await again.store.close();
-  assert.equal(versionOn(disk), 5);
 });
 
 test('a new replica takes the histograms of a head as chunks, and keeps them across a restart and a flush', async () => {
   const disk = new MemoryDisk();
-  const [owner, replica] = [await open(new MemoryDisk(), '0.6'), await open(disk, '0.6')];
+  const [owner, replica] = [await open(new MemoryDisk()), await open(disk)];
   await append(owner.shard, 0, 150);
   for (const part of owner.shard.syncSource.head()) {
     assert.ok(part instanceof Uint8Array);
     await (replica.shard.syncTarget.appendHeadPart(part, {}, nowMs) ?? assert.fail());
   }
   await Promise.all([owner.store.close(), replica.store.close()]);
-  const { store, shard } = await open(disk, '0.6');
+  const { store, shard } = await open(disk);
   await append(shard, 150, steps);
   await assertComplete(shard);
   await shard.flushHead();

@@ -1,7 +1,7 @@
 /** The options of a store directory. */
 
 import type { Clock, Logger, Registry } from '../../../../lib/base/index.ts';
-import type { DataFormat, PastChanges } from '../../../../lib/model/index.ts';
+import type { PastChanges } from '../../../../lib/model/index.ts';
 import type { EngineLayout } from '../../block/block_set_deps.ts';
 import type { OpenEngine } from '../../engine.ts';
 import type { FsyncPolicy } from '../../group_commit.ts';
@@ -28,8 +28,6 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly log: Logger;
   readonly registry: Registry;
   readonly clock?: Clock;
-  /** What the store writes until `follow` reports a newer format. By default the newest. */
-  readonly format?: DataFormat;
   readonly engineLayout?: EngineLayout;
   /** Whether the shard belongs to another store, so that what this one has of it must be ignored. */
   readonly isLeftover?: (shard: number) => boolean;

@@ -74,10 +74,7 @@ export class ShardWriter {
   repeat(batch: WriteBatch, { verdicts }: AppendOutcome, isBulk: boolean): Promise<void> | undefined {
     if (this.replicate === undefined) return undefined;
     const { head, payload } = this.#deps;
-    return this.replicate(
-      repeatedRecord(payload, batch, verdicts, head, this.#shard, this.#deps.blocks.format),
-      { isBulk },
-    );
+    return this.replicate(repeatedRecord(payload, batch, verdicts, head, this.#shard), { isBulk });
   }
 
   /**
