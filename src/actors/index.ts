@@ -9,6 +9,7 @@ export { withLastTargets } from './discovery/last_targets.ts';
 export { PeerLists } from './discovery/peer_lists.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
+export { findTargetCall } from './discovery/target_names.ts';
 export { jsonMessages } from './json_messages.ts';
 export { type CallerCounts, CallerUsage, type CallerUse } from './query/caller_usage.ts';
 export {
@@ -43,6 +44,8 @@ export {
   targetMetadataCall,
   targetsCall,
 } from './scrape/calls.ts';
+export { detourProblems, detoursCall } from './scrape/detour_report.ts';
+export { fetchKind } from './scrape/peer_fetches.ts';
 export type { ActiveTarget } from './scrape/scrape_manager.ts';
 export { startScraping } from './scrape/start_scraping.ts';
 export type { LargeTarget } from './worker/large_targets.ts';

@@ -18,6 +18,8 @@ export interface TargetView {
   readonly labels: Readonly<Record<string, string>>;
   readonly health: string;
   readonly scrapeUrl: string;
+  readonly fetchedBy?: string;
+  readonly fetchReason?: string;
   readonly node: string;
   readonly lastScrape: string;
 }

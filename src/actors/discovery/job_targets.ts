@@ -9,7 +9,6 @@ import {
   populateTarget,
   Relabeler,
   type ScrapeConfig,
-  type Target,
 } from '../../collect/scrape/settings.ts';
 import { fromFlat, type Labels, LabelsBuilder, placementShard } from '../../lib/model/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
@@ -58,6 +57,9 @@ export class JobTargets {
   /** The number of targets with each identity. */
   readonly #identities = new Map<bigint, number>();
   #placing: Placing | undefined;
+  /** Filled only as peers name targets: the targets by finest shard, and the hashes of their labels. */
+  #byShard: Map<number, PlacedTarget[]> | undefined;
+  #hashes = new WeakMap<PlacedTarget, string>();
   #shards = 1;
   #relabeler = new Relabeler([]);
 
@@ -77,11 +79,20 @@ export class JobTargets {
     for (const targets of this.#groups.values()) yield* targets;
   }
 
-  /** Undefined for an invalid target, and for one that only this machine can see. */
-  sharedTarget(placed: PlacedTarget): Target | undefined {
-    if (this.#placing === undefined || placed.group.isLocal === true) return undefined;
-    const outcome = populateTarget(discoveredLabels(placed), this.#placing.config, this.#relabeler);
-    return outcome.kind === 'target' ? outcome : undefined;
+  /** Finds no target that only this machine can see. */
+  findShared(finestShard: number, labelsHash: string): PlacedTarget | undefined {
+    this.#byShard ??= Map.groupBy(this.targets(), (one) => one.finestShard);
+    return this.#byShard
+      .get(finestShard)
+      ?.find((one) => one.group.isLocal !== true && this.#hashOf(one) === labelsHash);
+  }
+
+  #hashOf(placed: PlacedTarget): string | undefined {
+    if (!this.#hashes.has(placed) && this.#placing !== undefined) {
+      const outcome = populateTarget(discoveredLabels(placed), this.#placing.config, this.#relabeler);
+      if (outcome.kind === 'target') this.#hashes.set(placed, String(outcome.labels.hash()));
+    }
+    return this.#hashes.get(placed);
   }
 
   /** Renumbers the targets' shards after a split, also those of an update that is under way. */
@@ -115,6 +126,7 @@ export class JobTargets {
     this.#shards = placing.shards;
     const { relabelConfigs, metricNameValidationScheme } = placing.config;
     if (isReplaced) this.#relabeler = new Relabeler(relabelConfigs, metricNameValidationScheme);
+    if (isReplaced) this.#hashes = new WeakMap();
     this.#placing = placing;
     const current = new Set(groups);
     const gone = [...this.#groups.keys()].filter((group) => !current.has(group));
@@ -210,6 +222,7 @@ export class JobTargets {
     next: ReadonlyMap<GroupMessage, readonly PlacedTarget[]>,
     { added, removed }: TargetChanges,
   ): void {
+    this.#byShard = undefined;
     const kept = new Set([...next.values()].flat());
     for (const group of replaced) {
       for (const target of this.#groups.get(group) ?? []) if (!kept.has(target)) removed.push(target);

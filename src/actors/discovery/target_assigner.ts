@@ -5,15 +5,8 @@
 
 import type { ShardTable } from '../../cluster/index.ts';
 import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../collect/scrape/settings.ts';
-import {
-  type Clock,
-  type Destination,
-  errorText,
-  type Logger,
-  Pace,
-  type Random,
-  type Registry,
-} from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, Pace, type Registry } from '../../lib/base/index.ts';
+import type { LabelsFlat } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import type { LocalWorkers } from '../control/local_workers.ts';
@@ -25,7 +18,7 @@ import {
   type PlacedTarget,
   type TargetChanges,
 } from './job_targets.ts';
-import { destinationOf, isLoopback, type ResolvedTarget, type TargetName } from './target_names.ts';
+import type { TargetName } from './target_names.ts';
 import { WorkerFeed } from './worker_feed.ts';
 
 interface Deps {
@@ -145,26 +138,10 @@ export class TargetAssigner {
     return this.#jobs.get(job)?.targets.has(labelsHash) === true;
   }
 
-  /** Turns a `TargetName` into a `ResolvedTarget`, both as JSON. Undefined if this node has not discovered the target. */
-  resolve(name: string): string | undefined {
-    const [job, finestShard, labelsHash]: TargetName = JSON.parse(name);
-    const targets = this.#jobs.get(job)?.targets;
-    for (const one of targets?.targets() ?? [])
-      if (one.finestShard === finestShard && String(targets?.sharedTarget(one)?.labels.hash()) === labelsHash)
-        return JSON.stringify([job, discoveredLabels(one).flat] satisfies ResolvedTarget);
-    return undefined;
-  }
-
-  /** Draws one target of the cluster. Undefined if that is none for a second opinion. */
-  anyTarget(random: Random): Destination | undefined {
-    const draw = <T>(all: readonly T[]): T | undefined => all[random.below(all.length || 1)];
-    const job = draw([...this.#jobs.values()]);
-    if (job === undefined) return undefined;
-    const placed = draw([...job.targets.targets()]);
-    const target = placed && job.targets.sharedTarget(placed);
-    return target === undefined || isLoopback(target)
-      ? undefined
-      : destinationOf(job.name, target, this.#owned.length);
+  /** The discovered labels of a target that another node has named. Undefined if this node has not discovered it. */
+  find([job, finestShard, labelsHash]: TargetName): LabelsFlat | undefined {
+    const placed = this.#jobs.get(job)?.targets.findShared(finestShard, labelsHash);
+    return placed && discoveredLabels(placed).flat;
   }
 
   /** Sends all of its targets to a worker that has started again. */

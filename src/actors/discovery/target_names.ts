@@ -1,29 +1,24 @@
-/** How nodes name a target to each other for a second opinion. */
+/** How nodes name a target to each other. A node fetches only what it finds under that name in its own list. */
 import { socketPathOf, type Target } from '../../collect/scrape/settings.ts';
-import type { Destination } from '../../lib/base/index.ts';
-import { shownUrl } from '../../lib/http/index.ts';
+import { type LocalCall, localCall } from '../../lib/calls/index.ts';
+import { hostOf, isMachineLocal } from '../../lib/http/index.ts';
 import { type LabelsFlat, placementShard } from '../../lib/model/index.ts';
 import { finestCount } from './job_targets.ts';
 
 /** The shard narrows the search, so that a peer relabels few targets. */
 export type TargetName = [job: string, finestShard: number, labelsHash: string];
-/** What a node has found under such a name in its own list. It never leaves the node. */
-export type ResolvedTarget = [job: string, discovered: LabelsFlat];
 
-/** A Unix socket or a loopback address is another target on each machine, so a peer has no opinion on it. */
-export const isLoopback = (target: Target): boolean =>
-  socketPathOf(target) !== '' ||
-  /^\w+:\/\/(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])?[:/]/i.test(target.url);
+/** Returns the target's discovered labels. Only the control thread knows the targets of other nodes. */
+export const findTargetCall: LocalCall<TargetName, LabelsFlat | undefined> = localCall('findTarget');
 
-export function destinationOf(job: string, target: Target, shards: number): Destination {
-  const name: TargetName = [
-    job,
-    placementShard(target.publicLabels, finestCount(shards)),
-    String(target.labels.hash()),
-  ];
-  // Parameters may be secrets.
-  return {
-    name: JSON.stringify(name),
-    title: `the target ${shownUrl(target.url).replace(/\?.*/, '')} of the job ${job}`,
-  };
+export const nameOf = (job: string, target: Target, shards: number): TargetName => [
+  job,
+  placementShard(target.publicLabels, finestCount(shards)),
+  String(target.labels.hash()),
+];
+
+/** The target's host. Undefined if its address is invalid, or is another target on each machine. */
+export function sharedHostOf(target: Target): string | undefined {
+  const url = URL.parse(target.url);
+  return url === null || socketPathOf(target) !== '' || isMachineLocal(hostOf(url)) ? undefined : hostOf(url);
 }

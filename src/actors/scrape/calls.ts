@@ -22,6 +22,7 @@ import {
 import { parseSelector } from '../../query/promql/index.ts';
 import type { HostedShards } from '../../storage/shards/index.ts';
 import { storedMetadata } from '../worker/stored_metadata.ts';
+import { detoursCall } from './detour_report.ts';
 import type { ActiveTarget, ScrapeManager } from './scrape_manager.ts';
 
 /** Targets may be many and each may have many families. */
@@ -53,6 +54,7 @@ export function handleScrapeCalls({ calls, scrapes, hosted }: Parts): void {
     distinctMetadata(allMetadata(scrapes, hosted, scope), request).flatMap(([, entries]) => entries),
   );
   calls.handle(targetMetadataCall, (request, { scope }) => targetMetadata(scrapes, request, scope));
+  calls.handle(detoursCall, () => [scrapes.detours()]);
   calls.handle(drainScrapesCall, () => scrapes.drain());
 }
 

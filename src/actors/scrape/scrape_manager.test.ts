@@ -67,6 +67,8 @@ class World {
     log: this.world.system.log,
     registry: this.registry,
     staleness: this.staleness,
+    peers: { execute: () => Promise.reject(new Error('no peer responds')) },
+    control: {} as never,
     version: '0',
     clusterName: 'c',
     createClient: async () => this.#client(),

@@ -27,18 +27,22 @@ import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { lagMaxMs } from '../../storage/tsdb/index.ts';
+import { sharedHostOf } from '../discovery/target_names.ts';
 import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messages.ts';
 import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
+import { type DetourReport, detourReport } from './detour_report.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
+import { type FetchDeps, PeerFetches } from './peer_fetches.ts';
+import { RouteHints } from './route_hints.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import type { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
-import { ScrapeTrials } from './scrape_trials.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
+import { TargetRoute } from './target_route.ts';
 import { openTargetWriter } from './target_writer.ts';
 
-export interface ScrapeDeps {
+export interface ScrapeDeps extends FetchDeps {
   readonly system: ActorSystem;
   readonly clock: Clock;
   readonly random: Random;
@@ -66,6 +70,8 @@ interface RunningTarget {
   readonly lease: WriterLease;
   /** Created for the first scrape, so that a takeover or reload of many targets does not stall the worker. */
   loop?: ScrapeLoop;
+  /** Created with the loop, unless only this node may fetch the target. */
+  route?: TargetRoute | undefined;
   readonly status: TargetStatus;
   readonly refusal: string;
   readonly pool: ScrapePool;
@@ -81,7 +87,7 @@ interface Job {
 }
 
 export class ScrapeManager {
-  readonly outside: ScrapeTrials;
+  readonly fetches: PeerFetches;
   readonly #deps: ScrapeDeps;
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
@@ -92,6 +98,7 @@ export class ScrapeManager {
   readonly #texts: TextCache;
   readonly #columns = new ColumnPool();
   readonly #bodyRoom = new BodyRoom();
+  readonly #hints = new RouteHints();
   #jobs = new Map<string, Job>();
   /** Targets that another node has taken over, and that are finishing a scrape. */
   readonly #moved = new Set<RunningTarget>();
@@ -119,7 +126,8 @@ export class ScrapeManager {
     this.#view = view;
     this.#hosted = hosted;
     this.#router = router;
-    this.outside = new ScrapeTrials({ ...deps, view, jobs: () => this.#jobs });
+    const poolOf = (job: string): ScrapePool | undefined => this.#jobs.get(job)?.assigned.pool;
+    this.fetches = new PeerFetches({ ...deps, view, room: this.#bodyRoom, poolOf });
     this.#metrics = createScrapeMetrics(deps.registry);
     registerMetadataMetrics(deps.registry, () => this.#metadataSizes());
     this.#seed = xxHash64([deps.clusterName]);
@@ -331,7 +339,7 @@ export class ScrapeManager {
     const { config } = pool;
     const { publicLabels } = target;
     const shard = (): number => this.#router.shardOf(publicLabels);
-    const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(pool, running.target, onNewSeries));
+    const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(running, isLocal, onNewSeries));
     const { lease, describe, onNewSeries } = openTargetWriter(staleness, {
       target,
       config,
@@ -383,14 +391,34 @@ export class ScrapeManager {
     return running;
   }
 
-  #createLoop(pool: ScrapePool, target: Target, onNewSeries: ScrapeLoopDeps['onNewSeries']): ScrapeLoop {
+  #createRoute({ pool, target }: RunningTarget): TargetRoute | undefined {
+    const host = sharedHostOf(target);
+    if (host === undefined) return undefined;
+    return new TargetRoute({
+      host,
+      seed: Number(BigInt.asUintN(16, target.labels.hash())),
+      client: pool.client,
+      peers: () => this.fetches.peers,
+      fetchAt: (peer, get) => this.fetches.fetch(peer, pool.config.jobName, target, get),
+      hints: this.#hints,
+      clock: this.#deps.clock,
+    });
+  }
+
+  #createLoop(
+    running: RunningTarget,
+    isLocal: boolean,
+    onNewSeries: ScrapeLoopDeps['onNewSeries'],
+  ): ScrapeLoop {
     const { clock, version } = this.#deps;
+    const { pool, target } = running;
     const { config } = pool;
+    running.route = isLocal ? undefined : this.#createRoute(running);
     return new ScrapeLoop({
       target,
       config,
       metricRelabeler: pool.metricRelabeler,
-      client: pool.client,
+      client: running.route ?? pool.client,
       clock,
       metrics: this.#metrics,
       version,
@@ -453,7 +481,7 @@ export class ScrapeManager {
 
   /** This worker's targets in the shape of /api/v1/targets. */
   activeTargets(): ActiveTarget[] {
-    return [...this.#allRunning()].map(({ pool, target, status, refusal }) => ({
+    return [...this.#allRunning()].map(({ pool, target, status, refusal, route }) => ({
       discoveredLabels: target.discoveredLabels.toRecord(),
       labels: target.publicLabels.toRecord(),
       scrapePool: pool.config.jobName,
@@ -465,7 +493,17 @@ export class ScrapeManager {
       scrapeInterval: formatDuration(target.intervalMs),
       scrapeTimeout: formatDuration(target.timeoutMs),
       node: this.#view.self,
+      ...(route?.detour && { fetchedBy: route.detour.peer, fetchReason: route.detour.reason }),
     }));
+  }
+
+  detours(): DetourReport {
+    const detours = [];
+    for (const { route, pool, target } of this.#allRunning()) {
+      const detour = route?.detour;
+      if (detour !== undefined) detours.push({ ...detour, job: pool.config.jobName, url: target.url });
+    }
+    return detourReport(detours, this.fetches.isServing);
   }
 
   *#metadataSizes(): Generator<MetadataSize> {

@@ -2,9 +2,6 @@
 import type { Dated, Finding } from './diagnosis.ts';
 import type { HealthReport } from './evidence.ts';
 
-/** A sample that loses or gains one destination must not move any work. */
-const worseByCount = 2;
-
 export const isEgress = ({ symptom }: Finding): boolean => symptom === 'egress';
 
 export function egressFinding({
@@ -25,8 +22,3 @@ export function isDivided({ node, unreached = [] }: Finding, sick: readonly Find
     missed.some(({ reachedBy }) => reachedBy.includes(node) && areSick(reachedBy))
   );
 }
-
-const countOf = ({ unreached = [] }: Finding): number => unreached.reduce((sum, { count }) => sum + count, 0);
-
-export const missesMore = (one: Finding, other: Finding): boolean =>
-  countOf(one) >= countOf(other) + worseByCount;

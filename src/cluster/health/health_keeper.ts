@@ -4,7 +4,7 @@ import { isLiving, type Member } from '../gossip/types.ts';
 import type { ShardTable } from '../ring/shard_table.ts';
 import { hasTemporaryOwner } from '../ring/table.ts';
 import { type Dated, diagnose, type Finding, isFailing, isOneLink, type Symptom } from './diagnosis.ts';
-import { egressFinding, isDivided, isEgress, missesMore } from './egress.ts';
+import { egressFinding, isDivided, isEgress } from './egress.ts';
 import type { HealthReport } from './evidence.ts';
 import { demotedIn, type Exemption, type HealthRecord } from './health_records.ts';
 import type { Presence } from './presence.ts';
@@ -197,16 +197,14 @@ export class HealthKeeper {
     return usable.length === 0 || (isNeeded && !isUseless) ? 'needed' : 'demoted';
   }
 
-  /** Only a minority can be demoted, so the node makes room for one that is slow or misses more. */
+  /** Only a minority can be demoted, so the node makes room for one that is slow. */
   #egressExemption(record: HealthRecord, facts: HealthFacts): Exemption | undefined {
     const others = facts.records.filter(({ node, state }) => node !== record.node && state !== 'recovered');
     if (isDivided(record, [record, ...others, ...this.#egress])) return 'divided';
     const isOverload = this.#sickSinceMs.size > demotedMax(facts);
     const worse = others
       .filter(({ state }) => state !== 'divided' && state !== 'load')
-      .filter((other) =>
-        isEgress(other) ? missesMore(other, record) : !isOverload && this.#sickSinceMs.has(other.node),
-      );
+      .filter((other) => !isEgress(other) && !isOverload && this.#sickSinceMs.has(other.node));
     return worse.length >= demotedMax(facts) ? 'outnumbered' : undefined;
   }
 

@@ -33,6 +33,7 @@ export const isUnanswered = (error: unknown): boolean =>
 
 export class ScrapeError extends CodedError {
   override readonly name = 'ScrapeError';
+  declare readonly code: ScrapeErrorCode;
 
   constructor(code: ScrapeErrorCode, message: string, options?: { cause?: unknown }) {
     super(code, message, options);

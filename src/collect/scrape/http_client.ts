@@ -6,6 +6,7 @@ import { type Clock, errorText, type Timer } from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import {
   type HttpConnections,
+  type OutgoingRequest,
   openDispatcher,
   type Reply,
   requestErrorText,
@@ -31,11 +32,16 @@ export interface HttpGet {
   /** About how large the uncompressed body will be, when that is known. */
   readonly bodyBytesExpected?: number;
   readonly signal?: AbortSignal;
+  readonly onConnect?: OutgoingRequest['onConnect'];
+  /** The body is for another node, which decompresses it with `unpackFetched`. */
+  readonly keepsEncoding?: boolean;
 }
 
 export interface HttpResponse {
   readonly contentType: string;
   readonly body: Uint8Array;
+  /** The Content-Encoding, with `keepsEncoding`. */
+  readonly encoding?: string;
   /** Gives the body's memory back; nobody may read it afterwards. To be called also when the body is no good. */
   readonly release?: () => void;
 }
@@ -156,7 +162,7 @@ async function fetchBody(
   room: BodyRoom,
   deadline: Deadline,
 ): Promise<HttpResponse> {
-  const { url, headers, bodyBytesMax, bodyBytesExpected = 0 } = get;
+  const { url, headers, bodyBytesMax, bodyBytesExpected = 0, onConnect } = get;
   const { signal } = deadline;
   const received = new ReceivedBody(room.received, bodyBytesMax);
   const receive = ({ status, headers: told }: Reply): TakeChunk | undefined => {
@@ -166,7 +172,7 @@ async function fetchBody(
     return status === 200 ? received.take : undefined;
   };
   try {
-    const response = await send({ method: 'GET', url, headers, signal, receive }, config, opened);
+    const response = await send({ method: 'GET', url, headers, signal, receive, onConnect }, config, opened);
     if (response.status !== 200) {
       throw new ScrapeError(
         'http_status',
@@ -174,11 +180,36 @@ async function fetchBody(
       );
     }
     const encoding = String(response.headers['content-encoding'] ?? '');
+    const contentType = [response.headers['content-type']].flat()[0] ?? '';
+    if (get.keepsEncoding === true)
+      return { body: received.bytes, release: () => received.release(), contentType, encoding };
     const options = { encoding, bytesExpected: bodyBytesExpected, signal };
     const { bytes: body, release } = await unpackBody(received, options, room);
-    return { body, release, contentType: [response.headers['content-type']].flat()[0] ?? '' };
+    return { body, release, contentType };
   } catch (error) {
     received.release();
     throw error;
+  }
+}
+
+/** Takes a response that another node has fetched, under the same limits as one of this node. Rejects with a ScrapeError. */
+export async function unpackFetched(
+  { contentType, encoding = '', body }: HttpResponse,
+  { bodyBytesMax, bodyBytesExpected = 0, signal }: HttpGet & { readonly signal: AbortSignal },
+  room: BodyRoom,
+): Promise<HttpResponse> {
+  const received = new ReceivedBody(room.received, bodyBytesMax);
+  try {
+    // A release frees the whole buffer, which a small body shares with the rest of its packet.
+    received.take(new Uint8Array(body));
+    const { bytes, release } = await unpackBody(
+      received,
+      { encoding, bytesExpected: bodyBytesExpected, signal },
+      room,
+    );
+    return { body: bytes, release, contentType };
+  } catch (cause) {
+    received.release();
+    throw cause instanceof ScrapeError ? cause : new ScrapeError('request', bodyErrorText(cause), { cause });
   }
 }

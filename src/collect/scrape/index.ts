@@ -5,7 +5,13 @@ export { formatOpenMetricsFloat } from './exposition/number.ts';
 export { OpenMetricsReader } from './exposition/openmetrics.ts';
 export { type ExpositionSink, type MetadataKind, plainExposition, SampleNumber } from './exposition/sink.ts';
 export { FailureLog } from './failure_log.ts';
-export { createHttpClient, type HttpClient, type HttpGet, type HttpResponse } from './http_client.ts';
+export {
+  createHttpClient,
+  type HttpClient,
+  type HttpGet,
+  type HttpResponse,
+  unpackFetched,
+} from './http_client.ts';
 export { createLateClient } from './late_client.ts';
 export {
   headersOf,

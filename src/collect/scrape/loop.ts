@@ -23,7 +23,7 @@ import {
 import { ScrapeBatches } from './batches.ts';
 import { ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
 import type { ScrapeConfig } from './config_types.ts';
-import { isUnanswered, ScrapeError } from './errors.ts';
+import { ScrapeError } from './errors.ts';
 import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
 import { CustomBucketsSink } from './exposition/custom_buckets.ts';
 import { OpenMetricsReader } from './exposition/openmetrics.ts';
@@ -46,7 +46,7 @@ export interface ScrapeLoopDeps {
   readonly config: ScrapeConfig;
   /** The job's `metricRelabelConfigs`, compiled. */
   readonly metricRelabeler: Relabeler;
-  readonly client: HttpClient;
+  readonly client: Pick<HttpClient, 'get'>;
   readonly clock: Clock;
   readonly metrics: ScrapeMetrics;
   /** For the User-Agent: `Torchring/<version>`. */
@@ -129,11 +129,6 @@ export class ScrapeLoop {
   readonly #customBuckets: CustomBucketsSink | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #intervalLengths: Observations;
-  /** On the monotonic clock: when the request in flight began, and when the target last responded. */
-  requestedMs: number = Number.POSITIVE_INFINITY;
-  respondedMs: number = Number.NEGATIVE_INFINITY;
-  /** The last request got no response. */
-  isSilent = false;
   #isScraping = false;
   #startedAtMs: number | undefined;
   #lastBodyBytes = 0;
@@ -181,11 +176,7 @@ export class ScrapeLoop {
     const startedAtMs = this.#deps.clock.monotonicMs();
     this.#observeInterval(startedAtMs);
     try {
-      this.requestedMs = startedAtMs;
       const response = await this.#get(signal);
-      this.requestedMs = Number.POSITIVE_INFINITY;
-      this.isSilent = isUnanswered(response);
-      if (!this.isSilent) this.respondedMs = startedAtMs;
       if (!(response instanceof ScrapeError)) {
         try {
           return await this.#take(response, timestampMs, startedAtMs, signal);

@@ -3,14 +3,12 @@
 export interface Destination {
   /** Lets another node find it in its own configuration. Never used as an address. */
   readonly name: string;
-  /** For the status, such as `the target http://db:9100/metrics`. */
+  /** For the status, such as `the bucket`. */
   readonly title: string;
-  /** It has not responded lately either, so it is probably down. */
-  readonly isLongSilent?: boolean;
 }
 
 export interface OutsideWork {
-  /** The destinations that do not respond to this node. Of many, a few that change from call to call. */
+  /** The destinations that do not respond to this node. */
   failing(): readonly Destination[];
   /**
    * Makes a request that changes nothing. Rejects if there is no response. Resolves with false if the response is a

@@ -58,6 +58,8 @@ export class HttpConnections {
   readonly #rules: ProxyRules | undefined;
   /** By origin, oldest first. The oldest is preferred, so that surplus connections go idle and close. */
   readonly #open = new Map<string, Set<Connection>>();
+  /** Of the connections without a proxy. */
+  readonly #addresses = new WeakMap<Connection, string | undefined>();
   readonly #dials = new Set<AbortController>();
   /** By origin. Each resolves with the error if the route is lost, and is aborted by any response. */
   readonly #verifying = new Map<
@@ -118,6 +120,7 @@ export class HttpConnections {
   }
 
   #exchangeOnReused(connection: Connection, url: URL, options: ExchangeOptions): Promise<Reply> {
+    options.onConnect?.(this.#addresses.get(connection));
     const { verifyAfterMs } = this.#limits;
     if (verifyAfterMs === undefined) return connection.exchange(url, options);
     const timer = systemClock.after(verifyAfterMs, async () => {
@@ -157,8 +160,10 @@ export class HttpConnections {
       siblings.delete(connection);
       if (siblings.size === 0) this.#open.delete(origin);
     });
+    if (proxy === undefined) this.#addresses.set(connection, socket.remoteAddress);
     let isKept = false;
     try {
+      options.onConnect?.(this.#addresses.get(connection));
       const response = await connection.exchange(url, options);
       isKept = siblings.size <= perOriginMax && dialer === this.#dialer;
       return response;

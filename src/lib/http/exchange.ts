@@ -23,6 +23,8 @@ export interface ExchangeOptions {
   readonly signal: AbortSignal;
   /** Called when the response headers arrive. Returns the consumer of the body, or undefined to discard it. */
   readonly receive: (response: Reply) => TakeChunk | undefined;
+  /** Called before the request is written, with the server's address unless there is a proxy. If it throws, the request fails. */
+  readonly onConnect?: ((address: string | undefined) => void) | undefined;
 }
 
 export interface Connection {

@@ -16,6 +16,7 @@ export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';
 export { googleTokens } from './google_tokens.ts';
 export { HeadRepair } from './head_repair.ts';
 export { hasSecretHeaders, secretHeaders } from './headers.ts';
+export { isMachineLocal } from './machine_local.ts';
 export { proxyRules } from './proxy.ts';
 export { RedirectError } from './redirects.ts';
 export type { Tokens } from './renewable.ts';

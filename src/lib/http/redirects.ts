@@ -23,6 +23,7 @@ export interface OutgoingRequest {
   readonly signal: AbortSignal;
   /** Called when the final response, after redirects, has begun. */
   readonly receive: ExchangeOptions['receive'];
+  readonly onConnect?: ExchangeOptions['onConnect'];
 }
 
 /** A redirect would have continued without the request's body. */
@@ -51,7 +52,7 @@ export async function sendAndFollow(
   connections: HttpConnections,
   options: { readonly followRedirects: boolean; readonly secrets?: Headers | undefined },
 ): Promise<Reply> {
-  const { signal } = request;
+  const { signal, onConnect } = request;
   let { method, body, headers: own } = request;
   let { secrets } = options;
   const isRedirect = ({ status, headers }: Reply): boolean =>
@@ -70,6 +71,7 @@ export async function sendAndFollow(
       body,
       signal,
       receive,
+      onConnect,
     });
     if (!isRedirect(response)) return response;
     if (redirects === redirectsMax) throw new Error(`stopped after ${redirectsMax} redirects`);

@@ -1,11 +1,12 @@
 /** Wires the measurements of this node, and second opinions on its work outside the cluster. */
-import type { TargetAssigner } from '../../actors/index.ts';
+
+import { detourProblems, detoursCall, findTargetCall, type TargetAssigner } from '../../actors/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
+import { type Problem, repeat } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import {
   HealthMonitor,
   SecondOpinions,
-  type Suspect,
   suspectsOf,
   Trials,
   trialCall,
@@ -15,33 +16,26 @@ import {
 import type { ClusterContext } from './context.ts';
 
 const peersAskedMax = 4;
+const detourReportMs = 5_000;
 
 /** `outside` is the work of the control thread. */
 export function wireHealth(context: ClusterContext, targets: TargetAssigner, outside: WorkByKind): void {
-  const { cluster, calls, workers, clock, random } = context;
+  const { cluster, calls, workers, clock } = context;
   const { nodeId, health } = cluster;
   calls.handle(trialCall, ({ kind, name }, { signal }) => {
     const own = outside[kind];
     if (own !== undefined) return own.reaches(name, signal);
-    // Only this thread knows the targets of other nodes.
-    const resolved = kind === 'scrape' ? targets.resolve(name) : name;
     const [worker] = workers.running;
-    if (resolved === undefined || worker === undefined) return false;
-    return callThread(worker, workerTrialCall, { kind, name: resolved }, { signal });
+    if (worker === undefined) return false;
+    return callThread(worker, workerTrialCall, { kind, name }, { signal });
   });
   const trials = new Trials(nodeId, calls, clock);
   const opinions = new SecondOpinions({ nodeId, trials, clock, peers: () => peersToAsk(cluster) });
-  /** A demoted node scrapes nothing, and the targets of its sample may go away. */
-  const substitutes = (): Suspect[] => {
-    const isOnProbation = health.isDemoted && health.servesClients && opinions.unreached.length === 0;
-    const target = isOnProbation ? targets.anyTarget(random) : undefined;
-    return target === undefined ? [] : [{ ...target, kind: 'scrape' }];
-  };
   const monitor = new HealthMonitor({
     ...context,
     examine: (ofWorkers) => {
       const isJudged = health.isMeasured && workers.layout.workers > 0;
-      opinions.round(isJudged ? [...ofWorkers, ...suspectsOf(outside), ...substitutes()] : []);
+      opinions.round(isJudged ? [...ofWorkers, ...suspectsOf(outside)] : []);
       return opinions.unreached;
     },
   });
@@ -50,6 +44,19 @@ export function wireHealth(context: ClusterContext, targets: TargetAssigner, out
     monitor.stop();
     trials.stop();
   });
+  wireDetours(context, targets);
+}
+
+function wireDetours({ cluster, calls, clock, onStop }: ClusterContext, targets: TargetAssigner): void {
+  calls.handle(findTargetCall, (name) => targets.find(name));
+  let problems: Problem[] = [];
+  const timer = repeat(clock, detourReportMs, async () => {
+    if (cluster.members.all().length < 2 && problems.length === 0) return;
+    const reports = await calls.here(detoursCall, undefined).catch(() => undefined);
+    if (reports !== undefined) problems = detourProblems(cluster.nodeId, reports);
+  });
+  cluster.problems.watch(() => problems);
+  onStop(() => timer.cancel());
 }
 
 /** Some sick nodes, which may be the only ones to reach a destination, and otherwise healthy ones that follow this node by name. */

@@ -2,6 +2,7 @@
 
 import {
   controlName,
+  fetchKind,
   handleRemoteCalls,
   handleScrapeCalls,
   handleWorkerCalls,
@@ -22,7 +23,7 @@ import type { createHttpClient } from '../../collect/scrape/index.ts';
 import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
 import { CallHandlers, callThread } from '../../lib/calls/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
-import type { ListenerOptions, openListener as OpenListener, OpenPorts } from '../../lib/rpc/index.ts';
+import type { ListenerOptions, openListener as OpenListener, OpenPorts, Serve } from '../../lib/rpc/index.ts';
 import {
   type ActorRef,
   ActorSystem,
@@ -202,7 +203,7 @@ export async function startWorker(
     index,
     layout,
     listener: settings.listener,
-    serve: (request, context) => requests.serve(request, context),
+    serve: (request, context) => serve(request, context),
   });
   const peers = new PeerChannel(view, connections, tracer);
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
@@ -230,14 +231,14 @@ export async function startWorker(
     router,
     handOver,
     deletionFence: new DeletionFence(view, hosted, clock),
-    ...startScraping({ ...deps, ...shared, system, view, hosted, router, replicasFor, engine }, settings),
+    ...startScraping({ ...deps, ...sharding, system, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
     whenServing: <T>(read: () => Promise<T>): Promise<T> =>
       parts.repair.losses.whenServing(() => parts.deletionFence.pass(read)),
     ...shared,
   };
-  const requests: PeerRequests = servePeers({ ...parts, peers, engine });
+  const serve: Serve = servePeers({ ...parts, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
@@ -255,12 +256,8 @@ export async function startWorker(
   };
 }
 
-function outsideWork({
-  scrapes,
-  remoteStorage,
-  bucket,
-}: Parts & { remoteStorage: RemoteStorage }): WorkByKind {
-  return { scrape: scrapes.outside, remoteWrite: remoteStorage, bucket: bucket.outside };
+function outsideWork({ remoteStorage, bucket }: Parts & { remoteStorage: RemoteStorage }): WorkByKind {
+  return { remoteWrite: remoteStorage, bucket: bucket.outside };
 }
 
 /** Rules share the table check. */
@@ -305,10 +302,10 @@ function servePeers(
     readonly peers: PeerChannel;
     readonly engine: Engine;
   },
-): PeerRequests {
+): Serve {
   const { view, hosted, router, antiEntropy, clock } = parts;
   const followed = new FollowedShards(view, hosted, parts);
-  return new PeerRequests({
+  const requests = new PeerRequests({
     ...parts,
     received: new ReceivedWrites(view, hosted, router, clock),
     executions: new Executions({ ...parts, open: (shards) => ShardsView.of(hosted.readable(shards)) }),
@@ -316,6 +313,11 @@ function servePeers(
     probe: (request, splits) => followed.probe(request, splits),
     compare: (request) => antiEntropy.answer(request),
   });
+  // A fetch touches no shard, so any worker serves it, with or without a quorum.
+  return (request, context) =>
+    request.kind === fetchKind
+      ? parts.scrapes.fetches.serve(request.payload, context.signal)
+      : requests.serve(request, context);
 }
 
 function sendLastSpans(tracer: Tracing, clock: Clock): Promise<void> {

@@ -1,5 +1,5 @@
 export { HealthMonitor } from './health_monitor.ts';
 export { type ResourceUse, systemUse } from './resource_use.ts';
-export { SecondOpinions, type Suspect, suspectsOf, type WorkByKind } from './second_opinions.ts';
+export { SecondOpinions, suspectsOf, type WorkByKind } from './second_opinions.ts';
 export { Trials, trialCall } from './trials.ts';
 export { serveWorkerHealth, workerTrialCall } from './worker_health.ts';

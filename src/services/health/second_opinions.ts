@@ -1,5 +1,5 @@
 /**
- * Keeps a sample of the destinations that this node fails to reach although peers reach them. The node goes on trying
+ * Keeps the destinations that this node fails to reach although peers reach them. The node goes on trying
  * them after their work has moved, so the evidence does not depend on who owns what.
  */
 import type { Unreached } from '../../cluster/index.ts';
@@ -8,11 +8,8 @@ import type { Opinion, Trial, Trials } from './trials.ts';
 
 export type Suspect = Destination & Trial;
 
-/** A round examines one suspect of each kind. Those that are probably down wait for every fifth. */
-const longSilentRounds = 5;
 const repeatMs = { own: 5_000, peers: 60_000 } as const;
-/** Destinations that the same peers reach form a group. */
-const sampleMax = { perGroup: 3, groups: 6 } as const;
+const findingsMax = 18;
 /** Keeps a report within one network packet. */
 const reportedBytesMax = 400;
 const textLengthMax = 300;
@@ -25,7 +22,7 @@ interface Deps {
   readonly clock: Clock;
 }
 
-interface Sampled extends Opinion {
+interface Finding extends Opinion {
   readonly suspect: Suspect;
   readonly failure: string;
   readonly triedMs: number;
@@ -35,11 +32,10 @@ const keyOf = ({ kind, name }: Trial): string => `${kind} ${name}`;
 
 export class SecondOpinions {
   readonly #deps: Deps;
-  readonly #sample = new Map<string, Sampled>();
+  readonly #findings = new Map<string, Finding>();
   /** When the peers were asked about each destination, within `repeatMs.peers`. */
   readonly #askedMs = new Map<string, number>();
   readonly #running = new Set<string>();
-  #rounds = 0;
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -47,7 +43,7 @@ export class SecondOpinions {
 
   /** Groups that few peers reach come first: they tell the leader which nodes it must not demote. */
   get unreached(): Unreached[] {
-    const groups = [...this.#groups().values()]
+    const groups = [...Map.groupBy(this.#findings.values(), ({ reachedBy }) => reachedBy.join()).values()]
       .map((group) => ({ count: group.length, reachedBy: group[0]?.reachedBy ?? [] }))
       .sort((a, b) => a.reachedBy.length - b.reachedBy.length);
     while (groups.length > 1 && Buffer.byteLength(JSON.stringify(groups)) > reportedBytesMax) groups.pop();
@@ -55,7 +51,7 @@ export class SecondOpinions {
   }
 
   problems(): Problem[] {
-    return [...this.#sample.values()].map(({ suspect, reachedBy, failure }) => ({
+    return [...this.#findings.values()].map(({ suspect, reachedBy, failure }) => ({
       code: 'destination_unreachable',
       severity: 'warning',
       message: `${this.#deps.nodeId} cannot reach ${suspect.title.slice(0, textLengthMax)}, which responds to ${reachedBy.join(', ')}: ${failure.slice(0, textLengthMax)}`,
@@ -65,40 +61,36 @@ export class SecondOpinions {
   round(suspects: readonly Suspect[]): void {
     const nowMs = this.#deps.clock.monotonicMs();
     for (const [key, atMs] of this.#askedMs) if (nowMs - atMs >= repeatMs.peers) this.#askedMs.delete(key);
-    for (const known of this.#sample.values())
+    for (const known of this.#findings.values())
       if (nowMs - known.triedMs >= repeatMs.own) void this.#update(known.suspect, () => this.#repeat(known));
-    const turn = this.#rounds++ / longSilentRounds;
-    const unasked = suspects.filter((one) => !this.#askedMs.has(keyOf(one)) && !this.#sample.has(keyOf(one)));
-    for (const ofKind of Map.groupBy(unasked, ({ kind }) => kind).values()) {
-      const recent = ofKind.filter(({ isLongSilent }) => isLongSilent !== true);
-      const suspect =
-        recent[this.#rounds % recent.length] ??
-        (Number.isInteger(turn) ? ofKind[turn % ofKind.length] : undefined);
-      if (suspect !== undefined) void this.#update(suspect, () => this.#examine(suspect));
-    }
+    const unasked = suspects.filter(
+      (one) => !this.#askedMs.has(keyOf(one)) && !this.#findings.has(keyOf(one)),
+    );
+    for (const [suspect] of Map.groupBy(unasked, ({ kind }) => kind).values())
+      if (suspect !== undefined && this.#findings.size < findingsMax)
+        void this.#update(suspect, () => this.#examine(suspect));
   }
 
-  async #update(suspect: Suspect, find: () => Promise<Sampled | undefined>): Promise<void> {
+  async #update(suspect: Suspect, find: () => Promise<Finding | undefined>): Promise<void> {
     const key = keyOf(suspect);
     if (this.#running.has(key)) return;
     this.#running.add(key);
     const found = await find();
     this.#running.delete(key);
-    if (found !== undefined && (this.#sample.has(key) || this.#hasRoomFor(found)))
-      this.#sample.set(key, found);
-    else if (this.#sample.delete(key)) this.#askedMs.delete(key);
+    if (found !== undefined) this.#findings.set(key, found);
+    else if (this.#findings.delete(key)) this.#askedMs.delete(key);
   }
 
-  async #examine(suspect: Suspect): Promise<Sampled | undefined> {
+  async #examine(suspect: Suspect): Promise<Finding | undefined> {
     const { trials, clock } = this.#deps;
     const opinion = await this.#ask(suspect);
-    if (opinion === undefined || !this.#hasRoomFor(opinion)) return undefined;
+    if (opinion === undefined) return undefined;
     const failure = await trials.confirmedFailure(suspect, opinion);
     return failure === undefined ? undefined : { ...opinion, suspect, failure, triedMs: clock.monotonicMs() };
   }
 
   /** One missed response does not end a finding, or the node would get back work that it cannot do. */
-  async #repeat(known: Sampled): Promise<Sampled | undefined> {
+  async #repeat(known: Finding): Promise<Finding | undefined> {
     const { trials, clock } = this.#deps;
     const { suspect, limitMs } = known;
     const failure = await trials.ownFailure(suspect, limitMs);
@@ -113,17 +105,6 @@ export class SecondOpinions {
     const { trials, peers, clock } = this.#deps;
     this.#askedMs.set(keyOf(suspect), clock.monotonicMs());
     return trials.opinionOf(peers(), suspect);
-  }
-
-  #groups(): Map<string, Sampled[]> {
-    return Map.groupBy(this.#sample.values(), ({ reachedBy }) => reachedBy.join());
-  }
-
-  #hasRoomFor({ reachedBy }: Opinion): boolean {
-    const groups = this.#groups();
-    const group = groups.get(reachedBy.join());
-    if (this.#sample.size >= sampleMax.groups * sampleMax.perGroup) return false;
-    return group === undefined ? groups.size < sampleMax.groups : group.length < sampleMax.perGroup;
   }
 }
 

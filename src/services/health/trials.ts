@@ -3,7 +3,7 @@ import { type Clock, CodedError, delay, errorText, type Timer } from '../../lib/
 import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
 
-export type WorkKind = 'scrape' | 'discovery' | 'alertmanager' | 'remoteWrite' | 'bucket';
+export type WorkKind = 'discovery' | 'alertmanager' | 'remoteWrite' | 'bucket';
 
 export interface Trial {
   readonly kind: WorkKind;

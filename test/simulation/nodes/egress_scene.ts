@@ -75,7 +75,10 @@ export class EgressScene {
 
   async status(): Promise<string> {
     const { verdict } = await this.leader.use(({ status }) => status.view());
-    return verdict.problems.map(({ code, reason }) => `${code}: ${reason}`).join('\n');
+    return verdict.problems
+      .filter(({ code }) => code !== 'cluster_unauthenticated')
+      .map(({ code, reason }) => `${code}: ${reason}`)
+      .join('\n');
   }
 
   /** The hosts of the targets that some node scrapes in the coming time. */

@@ -103,49 +103,95 @@ scenario(
   },
 );
 
-for (const [fault, targets] of [
-  ['dropped', 18],
-  ['dropped', 1],
-  ['refused', 18],
-] as const)
+/** The hosts with an `up` of 0 in the past time. */
+async function downWithin({ leader, cluster }: EgressScene, ms: number) {
+  const series = await leader.query(
+    `min_over_time(up[${ms}ms]) == 0`,
+    Math.floor(cluster.world.clock.nowMs()),
+  );
+  assert.ok(series);
+  return series.map(({ metric }) => metric['instance']?.replace(':80', '') ?? '');
+}
+
+async function assertScrapedOnce(scene: EgressScene) {
+  const { targets } = scene.cluster;
+  targets.served.length = 0;
+  await scene.cluster.pause(75_000);
+  const counts = Array.from(
+    Map.groupBy(targets.served, ({ instance }) => instance).values(),
+    (all) => all.length,
+  );
+  assert.deepEqual(counts, Array(targets.count).fill(5));
+}
+
+for (const fault of ['dropped', 'refused'] as const)
   scenario(
-    `scrapes: ${targets} targets are scraped within 30 s when one node's are ${fault}`,
-    { targets },
+    `scrapes: only a host at which its owner's are ${fault} is fetched by a peer`,
+    { targets: 18 },
     async (scene, cluster) => {
-      const id = targets === 1 ? scraperOf(cluster, 'target-0') : scene.leader.id;
-      scene.block(id, fault);
-      assert.equal((await scene.scrapedWithin(30_000)).size, targets);
-      const status = await scene.status();
-      assert.match(status, new RegExp(`node_egress_failing: ${id} cannot reach .* ${id} is demoted`));
-      assert.match(
-        status,
-        new RegExp(`${id} cannot reach the target http://target-\\d+.*responds to node-\\d, node-\\d`),
+      const scrapers = () => Array.from({ length: 18 }, (_, i) => scraperOf(cluster, `target-${i}`));
+      const [[owner, ...others], { version }] = [scrapers(), cluster.table];
+      cluster.world.egress.faultOf = (id, host) => (id === owner && host === 'target-0' ? fault : undefined);
+      await cluster.pause(80_000);
+      const peer = scraperOf(cluster, 'target-0');
+      assert.deepEqual(
+        [await downWithin(scene, 80_000), cluster.table.version, scrapers().slice(1)],
+        [[], version, others],
       );
-      const { version } = cluster.table;
-      await cluster.pause(70_000);
-      assert.equal(cluster.table.version, version, 'it does not return while the fault lasts');
-      assert.ok(cluster.node(id).isReady);
-      assert.equal(
-        (await cluster.node(id).query('up == 1', Math.floor(cluster.world.clock.nowMs())))?.length,
-        targets,
+      assert.match(
+        await scene.status(),
+        new RegExp(
+          `destination_unreachable: ${owner} cannot reach the target http://target-0.* through ${peer}: .*(timeout|refused)`,
+        ),
       );
       scene.heal();
-      await cluster.pause(45_000);
-      assert.deepEqual(scene.demoted, []);
-      assert.doesNotMatch(await scene.status(), /cannot reach/);
+      await cluster.pause(80_000);
+      assert.deepEqual([scraperOf(cluster, 'target-0'), await scene.status()], [owner, '']);
     },
   );
 
 scenario(
-  'scrapes: a node stays demoted when all targets are replaced',
-  { targets: 18 },
+  'scrapes: all are up if only one of five nodes reaches them',
+  { nodes: 5, targets: 18 },
   async (scene, cluster) => {
-    scene.block('node-2', 'refused');
+    cluster.world.egress.faultOf = (id) => (id === 'node-4' ? undefined : 'dropped');
     await cluster.pause(30_000);
-    const { version } = cluster.table;
-    await cluster.reload({ sections: { scrape_configs: [jobOf('other', 18)] } });
-    await cluster.pause(60_000);
-    assert.deepEqual([scene.demoted, cluster.table.version], [['node-2'], version]);
+    await assertScrapedOnce(scene);
+    assert.deepEqual([await downWithin(scene, 105_000), scene.wasAnyBlamed], [[], false]);
+  },
+);
+
+scenario(
+  'scrapes: no peer fetches a local address, or a target that it does not have',
+  {},
+  async (scene, cluster) => {
+    const hosts = [
+      'localhost',
+      'a.localhost',
+      '127.0.0.2',
+      '[::1]',
+      '[::ffff:7f00:3]',
+      '169.254.7.7',
+      '[fe80::1]',
+    ];
+    const tried = new Map<string, Set<string>>();
+    cluster.world.egress.faultOf = (id, host) => {
+      tried.set(host, (tried.get(host) ?? new Set<string>()).add(id));
+      return 'refused';
+    };
+    for (const node of cluster.nodes) {
+      const own = Array.from({ length: 12 }, (_, i) => `only-${node.id}-${i}`);
+      const targets = [...hosts, ...own, 'shared'].map((host) => `${host}:80`);
+      await node.reload({
+        sections: { scrape_configs: [{ ...jobOf('j', 0), static_configs: [{ targets }] }] },
+      });
+    }
+    await cluster.pause(31_000);
+    assert.ok((await downWithin(scene, 31_000)).length > hosts.length + 1);
+    assert.deepEqual(
+      [...tried].flatMap(([host, ids]) => (ids.size > 1 ? host : [])),
+      ['shared'],
+    );
   },
 );
 
@@ -171,69 +217,45 @@ scenario(
 );
 
 scenario(
-  'scrapes: 3,000 dead targets cost 1% more connections, and hide no fault of a node',
+  'scrapes: 3,000 dead targets cost less than twice the connections, and hide no fault of a node',
   {},
   async (scene, cluster) => {
     const { egress } = cluster.world;
     let blocked = '';
     egress.faultOf = (id, host) => (id === blocked || host.startsWith('dead') ? 'refused' : undefined);
     await cluster.reload({ sections: { scrape_configs: [jobOf('dead', 3_000), jobOf('live', 18)] } });
-    await cluster.pause(2_000);
+    await cluster.pause(16_000);
     egress.attempts = 0;
     await cluster.pause(15_000);
-    assert.ok(egress.attempts > 3_018 && egress.attempts < 3_018 * 1.01, `${egress.attempts} connections`);
+    assert.ok(egress.attempts > 3_018 && egress.attempts < 3_018 * 1.75, `${egress.attempts} connections`);
     assert.ok(!scene.wasAnyBlamed);
     blocked = scraperOf(cluster, 'live-0');
-    assert.equal((await scene.scrapedWithin(30_000)).size, 18);
+    assert.equal((await scene.scrapedWithin(16_000)).size, 18);
   },
 );
 
-const divisions: Record<string, (node: number, target: number) => boolean> = {
-  'each node alone reaches a third': (node, target) => node % 3 === target % 3,
-  'each node misses a third': (node, target) => node % 3 !== target % 3,
-  'one node reaches the half that the others miss': (node, target) => (node === 1) === (target % 2 === 0),
-};
-for (const [name, reaches] of Object.entries(divisions))
-  scenario(`scrapes: nothing flaps where ${name}`, { targets: 36 }, async (scene, cluster) => {
-    cluster.world.egress.faultOf = (id, host) =>
-      reaches(numberOf(id), numberOf(host)) ? undefined : 'dropped';
-    await cluster.pause(60_000);
-    const { version } = cluster.table;
-    const next = cluster.nodes.find((node) => node !== scene.leader) as VirtualNode;
-    await scene.leader.cluster?.admin.transferLeadership(next.id);
-    await cluster.pause(120_000);
-    assert.deepEqual([scene.demoted, cluster.table.version], [[], version]);
-    const status = await scene.status();
-    for (const { id } of cluster.nodes) {
-      const [, target, peers] =
-        new RegExp(`${id} cannot reach the target http://target-(\\d+).*?responds to (.*?):`).exec(status) ??
-        [];
-      const expected = [1, 2, 3].filter((node) => reaches(node, Number(target)));
-      assert.deepEqual(peers?.split(',').map(numberOf), expected, status);
+scenario(
+  'scrapes: a node in each of three networks monitors all, also through restarts',
+  {},
+  async (scene, cluster) => {
+    const reaches = (id: string, host: string) => numberOf(id) % 3 === numberOf(host) % 3;
+    cluster.world.egress.faultOf = (id, host) => (reaches(id, host) ? undefined : 'dropped');
+    await cluster.reload({ sections: { scrape_configs: [jobOf('far', 36)] } });
+    await cluster.pause(80_000);
+    assert.deepEqual([await downWithin(scene, 80_000), await scene.status()], [[], '']);
+    for (const node of cluster.nodes) {
+      const startMs = cluster.world.clock.nowMs();
+      await node.stop();
+      await cluster.pause(20_000);
+      await node.start();
+      await cluster.whole();
+      await cluster.pause(35_000);
+      const down = await downWithin(scene, Math.floor(cluster.world.clock.nowMs() - startMs));
+      assert.deepEqual([down.length, down.filter((host) => !reaches(node.id, host))], [12, []]);
+      assert.equal((await scene.scrapedWithin(18_000)).size, 36);
     }
-  });
-
-for (const worse of ['misses all', 'has a slow disk'])
-  scenario(
-    `scrapes: a node that misses one target makes room for one that ${worse}`,
-    { targets: 18 },
-    async (scene, cluster) => {
-      const first = scraperOf(cluster, 'target-0');
-      const second = cluster.nodes.find(({ id }) => id !== first) as VirtualNode;
-      let blocked = '';
-      cluster.world.egress.faultOf = (id, host) =>
-        id === blocked || (id === first && host === 'target-0') ? 'refused' : undefined;
-      await cluster.pause(30_000);
-      assert.deepEqual(scene.demoted, [first]);
-      if (worse === 'misses all') blocked = second.id;
-      else sicknesses.walDisk.infect(cluster, second, 700, second);
-      await cluster.pause(50_000);
-      const { version } = cluster.table;
-      await cluster.pause(60_000);
-      assert.deepEqual([scene.demoted, cluster.table.version], [[second.id], version]);
-      assert.equal(second.isReady, worse === 'misses all');
-    },
-  );
+  },
+);
 
 const otherWork: Record<string, (node: VirtualNode) => object> = {
   'a provider': () => ({ scrape_configs: [{ job_name: 'found', http_sd_configs: [{ url }] }] }),
@@ -276,15 +298,29 @@ test('other work: blocks reach the bucket although one node does not', () =>
   }));
 
 scenario(
-  'a node that misses its targets owns nothing, but stays in sync',
+  'a node that misses a service stays in sync, and makes room for a slow one',
   { targets: 12 },
   async (scene, cluster) => {
-    await cluster.pause(6_000);
+    for (const node of cluster.nodes)
+      await node.reload({
+        sections: {
+          ...cluster.targets.configSections,
+          remote_write: [{ url, name: 'far', ...signedBy(node) }],
+        },
+      });
     const id = scraperOf(cluster, 'target-0');
     scene.block(id, 'refused');
     await cluster.until('it owns nothing', () => cluster.table.shards.every(({ owner }) => owner !== id));
     await cluster.pause(10_000);
+    assert.match(
+      await scene.status(),
+      new RegExp(`node_egress_failing: ${id} cannot reach .* ${id} is demoted`),
+    );
     assert.ok(cluster.table.shards.every(({ inSync }) => inSync.length === 2));
     assert.ok(cluster.table.shards.some(({ inSync }) => inSync.includes(id)));
+    const slow = cluster.nodes.find((node) => node.id !== id) as VirtualNode;
+    sicknesses.walDisk.infect(cluster, slow, 700, slow);
+    await cluster.pause(50_000);
+    assert.deepEqual(scene.demoted, [slow.id]);
   },
 );

@@ -128,11 +128,12 @@ export class VirtualTargets {
   clientOf(by: Host, egress: Egress): HttpClient {
     const { id, process } = by;
     return {
-      get: async ({ url, headers, timeoutMs, signal }) => {
+      get: async ({ url, headers, timeoutMs, signal, onConnect }) => {
         const instance = new URL(url).hostname;
         const failure = egress.failure(id, instance, process, timeoutMs, signal);
         if (failure !== undefined)
           throw await failure.catch(({ message }) => new ScrapeError('request', message));
+        onConnect?.(undefined);
         const startMs = process.trueMs();
         if (this.expose === undefined) this.#scraped(url, id, startMs);
         await delay(process, this.responseMs);

@@ -48,6 +48,9 @@ export interface Target extends DiscoveredTarget {
   lastScrape: string;
   lastScrapeDuration: number;
   node: string;
+  /** The peer that fetches the target for `node`, and the error that `node` gets itself. */
+  fetchedBy?: string;
+  fetchReason?: string;
 }
 
 export interface Targets {

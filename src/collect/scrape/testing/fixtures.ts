@@ -14,7 +14,7 @@ import {
   plainExposition,
 } from '../exposition/sink.ts';
 import { noScrapeFeatures } from '../features.ts';
-import { createHttpClient } from '../http_client.ts';
+import { createHttpClient, type HttpClient } from '../http_client.ts';
 import { ScrapeLoop, type ScrapeLoopDeps } from '../loop.ts';
 import { createScrapeMetrics } from '../metrics.ts';
 import { populateTarget, type Target } from '../target.ts';
@@ -89,7 +89,7 @@ export function targetAt(address: string, config: ScrapeConfig): Target {
 export async function loopOver(
   address: string,
   config: ScrapeConfig,
-  changes: Partial<ScrapeLoopDeps> = {},
+  changes: Partial<ScrapeLoopDeps & { readonly client: HttpClient }> = {},
 ): Promise<ScrapeLoop & AsyncDisposable> {
   const client =
     changes.client ?? (await createHttpClient(config.httpClientConfig, systemClock, new BodyRoom()));
@@ -110,7 +110,7 @@ export async function loopOver(
 export function clientOf(
   responses: Iterable<string | Uint8Array | Error>,
   contentType: string = 'text/plain',
-): ScrapeLoopDeps['client'] {
+): HttpClient {
   const rest = [...responses];
   return {
     get: () => {

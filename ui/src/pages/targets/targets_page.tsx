@@ -33,10 +33,15 @@ const columns: Column<Target>[] = [
   {
     title: 'Endpoint',
     sortBy: ({ scrapeUrl }) => scrapeUrl,
-    cell: ({ globalUrl, labels, lastError }) => (
+    cell: ({ globalUrl, labels, lastError, node, fetchedBy, fetchReason }) => (
       <div className="list-main">
         <MaybeLink text={globalUrl} />
         <LabelChips labels={labels} onPick={filterByLabel} />
+        {fetchedBy && (
+          <span className="muted">
+            Fetched by {fetchedBy}, because {node} cannot reach it: {fetchReason}
+          </span>
+        )}
         <ErrorText>{lastError}</ErrorText>
         <DropRule error={lastError} />
       </div>
@@ -74,8 +79,8 @@ export function TargetsPage() {
   const matching = useMemo(() => {
     const matches = compileFilter(filter);
     return (targets ?? [])
-      .filter(({ labels, scrapeUrl, node, lastError }) =>
-        matches(labels, `${scrapeUrl} ${node} ${lastError}`),
+      .filter(({ labels, scrapeUrl, node, lastError, fetchedBy }) =>
+        matches(labels, `${scrapeUrl} ${node} ${lastError} ${fetchedBy ? `fetched by ${fetchedBy}` : ''}`),
       )
       .sort((a, b) => Number(b.health === 'down') - Number(a.health === 'down'));
   }, [targets, filter]);

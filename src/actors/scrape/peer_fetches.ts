@@ -1,0 +1,156 @@
+/** Both ends of the request with which a target's owner has a peer fetch the body. See docs/formats/channel.md. */
+import {
+  type BodyRoom,
+  type HttpGet,
+  type HttpResponse,
+  headersOf,
+  ScrapeError,
+  type ScrapeErrorCode,
+  type Target,
+  unpackFetched,
+} from '../../collect/scrape/index.ts';
+import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { callThread, fromJson, type Thread, toJson } from '../../lib/calls/index.ts';
+import { isMachineLocal } from '../../lib/http/index.ts';
+import { fromFlat } from '../../lib/model/index.ts';
+import type { ClusterView, PeerChannel } from '../../storage/shards/index.ts';
+import { findTargetCall, nameOf, sharedHostOf, type TargetName } from '../discovery/target_names.ts';
+import type { ScrapePool } from './scrape_pool.ts';
+
+/** Requires cluster version 0.7. */
+export const fetchKind = 'fetch';
+/** How long a worker uses the targets that it has looked up. */
+const foundMs = 60_000;
+/** The peer times out first, so that its error reaches the owner. */
+const returnMs = 50;
+
+interface FetchRequest {
+  readonly name: TargetName;
+  readonly timeoutMs: number;
+}
+
+type FetchOutcome =
+  | Pick<HttpResponse, 'contentType' | 'encoding'>
+  | { readonly code: ScrapeErrorCode; readonly message: string; readonly isConnected: boolean };
+
+export interface FetchDeps {
+  readonly peers: Pick<PeerChannel, 'execute'>;
+  readonly control: Thread;
+  readonly version: string;
+  readonly clock: Clock;
+}
+
+interface Deps extends FetchDeps {
+  readonly view: ClusterView;
+  readonly room: BodyRoom;
+  readonly poolOf: (job: string) => ScrapePool | undefined;
+}
+
+export class PeerFetches {
+  readonly #deps: Deps;
+  /** By job and the hash of the labels. */
+  readonly #found = new WeakMap<
+    ScrapePool,
+    { readonly untilMs: number; readonly targets: Map<string, Target> }
+  >();
+  #peers: { readonly state: unknown; readonly ids: readonly string[] } | undefined;
+  #servingUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: Deps) {
+    this.#deps = deps;
+  }
+
+  /** The live nodes that can fetch. A witness has neither workers nor shards. */
+  get peers(): readonly string[] {
+    const { view } = this.#deps;
+    if (this.#peers?.state === view.state) return this.#peers.ids;
+    const hasWorkers = (id: string): boolean =>
+      Boolean(view.listenersOf(id)?.ports.length) ||
+      view.table.shards.some(({ replicas }) => replicas.includes(id));
+    const ids = view.hasVersion('0.7') ? view.live.filter((id) => id !== view.self && hasWorkers(id)) : [];
+    this.#peers = { state: view.state, ids };
+    return ids;
+  }
+
+  /** Whether this worker fetches a target for another node. */
+  get isServing(): boolean {
+    return this.#deps.clock.monotonicMs() < this.#servingUntilMs;
+  }
+
+  /** Rejects with a ScrapeError if the peer has tried the target, and with another error if it could not. */
+  async fetch(
+    nodeId: string,
+    job: string,
+    target: Target,
+    get: HttpGet & { readonly signal: AbortSignal },
+  ): Promise<HttpResponse> {
+    const { view, peers, room } = this.#deps;
+    const shards = view.table.shards.length;
+    const name = nameOf(job, target, shards);
+    const payload = toJson({ name, timeoutMs: Math.max(1, get.timeoutMs - returnMs) } satisfies FetchRequest);
+    const request = {
+      nodeId,
+      kind: fetchKind,
+      shards: [name[1] % shards],
+      payload,
+      deadlineMs: get.timeoutMs,
+    };
+    const [header = new Uint8Array(), body = new Uint8Array()] = await peers.execute(request, get);
+    const outcome: FetchOutcome = fromJson(header);
+    if (!('code' in outcome)) return unpackFetched({ ...outcome, body }, get, room);
+    if (outcome.isConnected) get.onConnect?.(undefined);
+    throw new ScrapeError(outcome.code, outcome.message);
+  }
+
+  async serve(payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
+    const { view, version, clock, poolOf } = this.#deps;
+    const { name, timeoutMs }: FetchRequest = fromJson(payload);
+    const pool = poolOf(name[0]);
+    const target = pool && (await this.#find(pool, name));
+    if (pool === undefined || target === undefined)
+      throw new CodedError('unavailable', `${view.self} has not discovered this target`);
+    const { config, client } = pool;
+    let isConnected = false;
+    try {
+      const { body, release, ...outcome } = await client.get({
+        url: target.url,
+        headers: headersOf({ config, target, version, clusterId: view.clusterId }),
+        timeoutMs: Math.min(timeoutMs, target.timeoutMs),
+        bodyBytesMax: config.bodySizeLimitBytes,
+        keepsEncoding: true,
+        signal,
+        onConnect: (address) => {
+          if (address !== undefined && isMachineLocal(address))
+            throw new Error(`${address} is local to ${view.self}`);
+          isConnected = true;
+        },
+      });
+      const copy = new Uint8Array(body);
+      release?.();
+      this.#servingUntilMs = Math.max(this.#servingUntilMs, clock.monotonicMs() + 2 * target.intervalMs);
+      return [toJson(outcome satisfies FetchOutcome), copy];
+    } catch (error) {
+      if (!(error instanceof ScrapeError)) throw error;
+      // A reload has closed the client, which says nothing about the target.
+      if (poolOf(name[0]) !== pool) return this.serve(payload, signal);
+      return [toJson({ code: error.code, message: error.message, isConnected } satisfies FetchOutcome)];
+    }
+  }
+
+  async #find(pool: ScrapePool, name: TargetName): Promise<Target | undefined> {
+    const { clock, control } = this.#deps;
+    const [, , hash] = name;
+    let found = this.#found.get(pool);
+    if (found === undefined || found.untilMs < clock.monotonicMs()) {
+      found = { untilMs: clock.monotonicMs() + foundMs, targets: new Map() };
+      this.#found.set(pool, found);
+    }
+    if (!found.targets.has(hash)) {
+      const discovered = await callThread(control, findTargetCall, name);
+      const target = discovered && pool.targetOf(fromFlat(discovered));
+      if (target !== undefined && String(target.labels.hash()) === hash && sharedHostOf(target) !== undefined)
+        found.targets.set(hash, target);
+    }
+    return found.targets.get(hash);
+  }
+}
