@@ -6,15 +6,17 @@ import {
   sendTestNotification,
   type TeamFiles,
 } from '../../alerts/alertmanager/index.ts';
-import { type StoredTeam, teamIdOf } from '../../alerts/state/index.ts';
+import { clusterTeamId, type StoredTeam } from '../../alerts/state/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import type { AllowedHosts } from '../../lib/http/index.ts';
-import { isSubscope, Labels, type RuleAuthor, scopeText } from '../../lib/model/index.ts';
+import { Labels, type RuleAuthor, scopeText, teamOf } from '../../lib/model/index.ts';
 import {
   consumerOf,
   type DocumentStore,
+  freeId,
   type Owners,
   type Ownership,
+  ownerIdOf,
   restoredOwnership,
 } from '../../storage/documents/index.ts';
 import type { TeamRouting } from './team_routing.ts';
@@ -53,9 +55,12 @@ export class TeamEditor {
   }
 
   /** The teams that the author may edit, their own first. */
-  async list(author: RuleAuthor): Promise<{ id: string; selectors: string; isStored: boolean }[]> {
+  async list(
+    author: RuleAuthor,
+  ): Promise<{ id: string; team?: string; selectors: string; isStored: boolean }[]> {
     return (await this.#choices(author)).map(({ id, ownership, stored }) => ({
       id,
+      ...(teamOf(ownership.owners) && { team: String(teamOf(ownership.owners)) }),
       selectors: scopeText(this.#deps.routing.scopeOf(ownership)),
       isStored: stored !== undefined,
     }));
@@ -133,7 +138,7 @@ export class TeamEditor {
   async restore(item: object): Promise<'added' | 'present'> {
     const given = item as StoredTeam;
     const ownership = restoredOwnership(given);
-    if (teamIdOf(ownership) === '' || !/^\w+:[^/]*$/.test(given.id))
+    if ((ownerIdOf(ownership) === '') !== (given.id === clusterTeamId) || !/^\w+:[^/]*$/.test(given.id))
       throw new CodedError('bad_data', 'its team is invalid');
     const files = { config: JSON.stringify(given.config), templates: given.templates };
     return this.#deps.store.restore({
@@ -189,17 +194,30 @@ export class TeamEditor {
       const ownership = { tenant: stored.tenant, tenantLabel: stored.tenantLabel, owners: owners.of(stored) };
       choices.set(stored.id, { id: stored.id, ownership, stored, isOwn: false });
     }
-    return [...choices.values()];
+    if (!isUnrestricted) return [...choices.values()];
+    const teams = owners.listedIn(undefined).filter(({ kind }) => kind === 'team');
+    const others = [
+      { id: clusterTeamId, ownership: {}, stored: undefined },
+      ...teams.flatMap((team) => this.#ownChoice({ owners: [team] })),
+    ];
+    // They must be named, so that a forgotten --tenant or --team does not send all alerts to one team.
+    return [
+      ...choices.values(),
+      ...others.filter(({ id }) => !choices.has(id)).map((one) => ({ ...one, isOwn: false })),
+    ];
   }
 
   /** Editors with equal selectors, such as a team's login and its CI token, share a configuration: two would page twice. */
   #ownChoice(identity: Ownership): Choice[] {
-    const { store, owners, routing } = this.#deps;
-    const scope = routing.scopeOf(identity);
-    const isShared = (other: StoredTeam): boolean =>
-      owners.isOpenTo(identity, other) && isSubscope(scope, routing.scopeOf(other));
-    const stored = store.get(teamIdOf(identity)) ?? store.all().find(isShared);
+    const { store, owners } = this.#deps;
+    const [owner] = identity.owners ?? [];
+    const wanted = ownerIdOf(identity);
+    const open = store.all().filter((other) => owners.isOpenTo(identity, other));
+    const own = open.filter((other) => (owner ? owners.belongsTo(owner, other) : other.owners === undefined));
+    const isNamed = (other: StoredTeam): boolean => ownerIdOf(other) === wanted;
+    const stored = own.find(isNamed) ?? own[0] ?? open.find((other) => isNamed(other) || other.id === wanted);
+    const id = stored?.id ?? freeId(wanted, (one) => store.get(one) !== undefined);
     const ownership = owners.afterSave(identity, stored);
-    return ownership ? [{ id: stored?.id ?? teamIdOf(identity), ownership, stored, isOwn: true }] : [];
+    return ownership ? [{ id, ownership, stored, isOwn: true }] : [];
   }
 }

@@ -6,7 +6,7 @@ import {
   withAdditions,
 } from '../../alerts/alertmanager/index.ts';
 import { confinementOf, selectorsOfOwners } from '../../alerts/rules/index.ts';
-import type { StoredTeam } from '../../alerts/state/index.ts';
+import { clusterTeamId, type StoredTeam } from '../../alerts/state/index.ts';
 import { type Clock, errorText, type Problem, type Timer } from '../../lib/base/index.ts';
 import type { SeriesScope } from '../../lib/model/index.ts';
 import type { DocumentStore, Owners, Ownership } from '../../storage/documents/index.ts';
@@ -79,18 +79,20 @@ export class TeamRouting {
     this.#timer?.cancel();
   }
 
-  /** The alerts that a team sees, by the present selectors of its owner. */
+  /** The alerts that a team sees. */
   scopeOf(team: Ownership): SeriesScope {
     const { owners } = this.#deps;
     const tenantLabel = owners.tenantLabel ?? team.tenantLabel;
     return (
       confinementOf({ tenant: team.tenant, tenantLabel, selectors: selectorsOfOwners(owners.of(team)) })
-        ?.reads ?? []
+        ?.reads ?? (team.tenant === undefined ? [[]] : [])
     );
   }
 
   additionOf(team: StoredTeam): Addition {
-    return additionOf(team, { id: team.id, scope: this.scopeOf(team), isExclusive: this.#deps.isExclusive });
+    // It would take every alert away from the file's routes.
+    const isExclusive = this.#deps.isExclusive && team.id !== clusterTeamId;
+    return additionOf(team, { id: team.id, scope: this.scopeOf(team), isExclusive });
   }
 
   problems(): Problem[] {
@@ -98,8 +100,8 @@ export class TeamRouting {
     const [first, ...others] = this.#deps.store.all().flatMap((team) => {
       const error = this.#file ? this.#errors.get(team.id) : 'this node has no --alertmanager.config.file';
       if (error !== undefined) return `${team.id} is not in use: ${error}`;
-      if (!this.#deps.owners.hasLostOwner(team)) return [];
-      return `${team.id} still gets alerts, although the access file does not list its owner as an editor with selectors`;
+      const problem = this.#deps.owners.orphanProblem(team);
+      return problem === undefined ? [] : `${team.id} ${problem}`;
     });
     if (first === undefined) return [];
     const more = others.length > 0 ? ` (${others.length + 1} teams are affected)` : '';

@@ -1,21 +1,28 @@
 /**
  * The one list of a node's rule groups: those of its files and of operator resources, and those that the rules API has
- * stored in Raft. Each is confined to its tenant and to the present rights of its editors.
+ * stored in Raft. Each is confined to its tenant and to its owner's selectors.
  */
 import { isDeepStrictEqual } from 'node:util';
 import {
   apiFile,
   checkConfinement,
+  checkForeignWrites,
   confinementOf,
   type RuleFileChecks,
   type RuleGroupConfig,
   ruleGroupKey,
   selectorsOfOwners,
 } from '../../alerts/rules/index.ts';
-import { type RuleGroupStore, ruleGroupKind, type StoredGroup } from '../../alerts/state/index.ts';
+import { ownershipOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
-import { type AccessEntry, isSubscope, type RuleOwner, type SeriesScope } from '../../lib/model/index.ts';
-import { entryName, type Owners } from '../../storage/documents/index.ts';
+import {
+  type AccessEntry,
+  isSubscope,
+  type RuleOwner,
+  type SeriesScope,
+  teamOf,
+} from '../../lib/model/index.ts';
+import { consumerOf, entryName, type Owners } from '../../storage/documents/index.ts';
 import type { RuleOptions } from './messages.ts';
 import type { RuleManager } from './rule_manager.ts';
 
@@ -44,11 +51,12 @@ export class RuleCatalog {
   #groups = new Map<string, RuleGroupConfig>();
   /** What `#groups` was made from, besides the configuration. */
   #inputs: readonly unknown[] = [];
-  /** Caches, since the status is polled. `#revoked` is valid until a reload, `#misfits` until the selectors change. */
+  /** Caches, since the status is polled. `#misfits` is valid until the selectors change, the others until a reload. */
+  #foreignWrites = new WeakMap<StoredGroup, readonly string[]>();
   #revoked = new WeakMap<StoredGroup, readonly string[]>();
   readonly #misfits = new WeakMap<
     StoredGroup,
-    { owners: RuleOwner[] | undefined; first: string | undefined }
+    { owners: readonly RuleOwner[] | undefined; first: string | undefined }
   >();
   #timer: Timer | undefined;
 
@@ -69,6 +77,7 @@ export class RuleCatalog {
   configure(configured: ConfiguredRules): void {
     this.#configured = configured;
     this.#revoked = new WeakMap();
+    this.#foreignWrites = new WeakMap();
     this.#inputs = [];
     this.publish();
   }
@@ -86,16 +95,24 @@ export class RuleCatalog {
   }
 
   /** The effective configuration of a stored group. */
-  configOf(stored: StoredGroup): RuleGroupConfig {
-    const { namespace, group } = stored;
+  configOf(stored: StoredGroup, revoked: readonly string[] = this.#withheldTenants(stored)): RuleGroupConfig {
+    const { namespace, group, qualifier } = stored;
+    const team = teamOf(stored.owners);
     const confinement = confinementOf({
       ...group,
-      sourceTenants: group.sourceTenants?.filter((one) => !this.#revokedTenants(stored).includes(one)),
+      sourceTenants: group.sourceTenants?.filter((one) => !revoked.includes(one)),
       tenantLabel: this.#deps.owners.tenantLabel ?? stored.tenantLabel,
-      selectors: selectorsOfOwners(this.#deps.owners.of(stored)),
-      consumer: ruleGroupKind.consumerOf(stored),
+      selectors: selectorsOfOwners(this.#deps.owners.of(ownershipOfGroup(stored))),
+      consumer: consumerOf(ownershipOfGroup(stored)),
     });
-    return { ...group, file: apiFile(group.tenant, namespace), namespace, confinement };
+    return {
+      ...group,
+      file: apiFile(group.tenant, namespace, qualifier),
+      namespace,
+      team,
+      qualifier,
+      confinement,
+    };
   }
 
   problems(): Problem[] {
@@ -117,28 +134,45 @@ export class RuleCatalog {
     return [
       ...report('rule_owner_missing', (stored) => this.#ownerProblem(stored)),
       ...report('rule_tenant_revoked', (stored) => this.#tenantProblem(stored)),
-      ...report('rule_outside_selectors', (stored) => this.#selectorProblem(stored)),
+      ...report(
+        'rule_outside_selectors',
+        (stored) => this.#selectorProblem(stored) ?? this.#foreignProblem(stored),
+      ),
     ];
   }
 
   #ownerProblem(stored: StoredGroup): string | undefined {
     const lacksTenant = stored.group.tenant !== undefined && this.#deps.owners.tenantLabel === undefined;
-    if (!lacksTenant && !this.#deps.owners.hasLostOwner(stored)) return undefined;
-    const reason = lacksTenant
-      ? 'a tenant, but the policy has no tenants section'
-      : `${entryNames(stored.owners)}, which the access file does not list as an editor with selectors`;
-    return `belongs to ${reason}. It runs with the selectors and tenant that it was saved with`;
+    return lacksTenant
+      ? 'belongs to a tenant, but the policy has no tenants section. It runs with the selectors and tenant that it was saved with'
+      : this.#deps.owners.orphanProblem(ownershipOfGroup(stored));
+  }
+
+  /** A rule may be older than the team that it writes to. */
+  #foreignProblem(stored: StoredGroup): string | undefined {
+    if (!this.#foreignWrites.has(stored)) {
+      const found: string[] = [];
+      checkForeignWrites(stored.group, this.#deps.owners.overlaps(ownershipOfGroup(stored)), (message) =>
+        found.push(message),
+      );
+      this.#foreignWrites.set(stored, found.slice(0, 1));
+    }
+    const [first] = this.#foreignWrites.get(stored) ?? [];
+    return first && `of ${entryNames(stored.owners)} keeps running, but would now be refused. Rule ${first}`;
   }
 
   #tenantProblem(stored: StoredGroup): string | undefined {
     const revoked = this.#revokedTenants(stored);
     if (revoked.length === 0) return undefined;
-    return `no longer reads the source_tenants [${revoked.join(', ')}], because its last editor, ${entryNames(stored.savedBy)}, has lost access to them`;
+    const tenants = `the source_tenants [${revoked.join(', ')}]`;
+    return this.#deps.owners.hasTeam(teamOf(stored.owners))
+      ? `no longer reads ${tenants}, because ${entryNames(stored.owners)} has no access to them`
+      : `still reads ${tenants}, although its last editor, ${entryNames(stored.savedBy)}, has lost access to them`;
   }
 
   /** Repeats the validation done on save: an alert outside its selectors looks healthy until it should fire. */
   #selectorProblem(stored: StoredGroup): string | undefined {
-    const owners = this.#deps.owners.of(stored);
+    const owners = this.#deps.owners.of(ownershipOfGroup(stored));
     if (isDeepStrictEqual(owners, stored.owners)) return undefined;
     let checked = this.#misfits.get(stored);
     if (checked === undefined || !isDeepStrictEqual(checked.owners, owners)) {
@@ -153,15 +187,22 @@ export class RuleCatalog {
     );
   }
 
-  /** The `source_tenants` that the last editor may no longer read. A group can always read its own tenant. */
+  /** Only a change to a team takes a tenant away. A change to a person, or the team's removal, stops nothing. */
+  #withheldTenants(stored: StoredGroup): readonly string[] {
+    return this.#deps.owners.hasTeam(teamOf(stored.owners)) ? this.#revokedTenants(stored) : [];
+  }
+
+  /** The `source_tenants` that its team, or else its last editor, may no longer read. A group can always read its own tenant. */
   #revokedTenants(stored: StoredGroup): readonly string[] {
-    const { group, savedBy } = stored;
+    const { group, owners } = stored;
+    const savedBy =
+      group.sourceTenants && (this.#deps.owners.hasTeam(teamOf(owners)) ? owners : stored.savedBy);
     const tenantLabel = this.#deps.owners.tenantLabel ?? stored.tenantLabel;
     if (savedBy === undefined || tenantLabel === undefined) return [];
     const known = this.#revoked.get(stored);
     if (known !== undefined) return known;
     const readable = this.#configured?.readableBy(savedBy, tenantLabel);
-    const selectors = selectorsOfOwners(this.#deps.owners.of(stored));
+    const selectors = selectorsOfOwners(this.#deps.owners.of(ownershipOfGroup(stored)));
     const mayRead = (tenant: string): boolean =>
       readable === undefined ||
       isSubscope(confinementOf({ tenantLabel, tenant, selectors })?.reads ?? [[]], readable);

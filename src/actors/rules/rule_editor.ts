@@ -1,6 +1,7 @@
 /** The operations of the rules API: validates groups, decides who owns them, and stores them. */
 import {
   checkConfinement,
+  checkForeignWrites,
   type GroupDefinition,
   groupDocument,
   parseRuleGroup,
@@ -8,8 +9,8 @@ import {
 } from '../../alerts/rules/index.ts';
 import { ownershipOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import { AnchoredRegex, compareBytes, type RuleAuthor } from '../../lib/model/index.ts';
-import { type Owners, restoredOwnership } from '../../storage/documents/index.ts';
+import { AnchoredRegex, compareBytes, type RuleAuthor, teamOf } from '../../lib/model/index.ts';
+import { asOneOwner, freeId, type Owners, restoredOwnership } from '../../storage/documents/index.ts';
 import type { RuleCatalog } from './rule_catalog.ts';
 
 const nameBytesMax = 500;
@@ -91,19 +92,7 @@ export class RuleEditor {
   /** Creates or replaces a group. Rejects with ConfigError, CodedError or ProposalError. */
   async save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<GroupChange> {
     await this.#store.catchUp();
-    const group = this.#parse(namespace, text, (parsed, report) => {
-      checkLimits(parsed, report);
-      if ((parsed.sourceTenants ?? parsed.tenant) && this.#owners.tenantLabel === undefined)
-        report('the policy file has no tenants section', parsed.tenant ? 'tenant' : 'source_tenants');
-      else if ((parsed.tenant ?? author.tenant) !== author.tenant)
-        report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
-      checkConfinement(
-        author,
-        this.#catalog.configOf(this.#owned(author, namespace, parsed)),
-        report,
-        this.#checks,
-      );
-    });
+    const group = this.#parse(namespace, text, this.#validator(author, namespace));
     const savedBy = group.sourceTenants && author.entries;
     const stored = { ...this.#owned(author, namespace, group), savedBy };
     const change = changeOf(this.#store.replacedBy(stored)?.group, group);
@@ -111,10 +100,23 @@ export class RuleEditor {
     return change;
   }
 
+  #validator(author: RuleAuthor, namespace: string): typeof checkLimits {
+    return (parsed, report) => {
+      checkLimits(parsed, report);
+      if ((parsed.sourceTenants ?? parsed.tenant) && this.#owners.tenantLabel === undefined)
+        report('the policy file has no tenants section', parsed.tenant ? 'tenant' : 'source_tenants');
+      else if ((parsed.tenant ?? author.tenant) !== author.tenant)
+        report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
+      const stored = this.#owned(author, namespace, parsed);
+      checkConfinement(author, this.#catalog.configOf(stored, []), report, this.#checks);
+      checkForeignWrites(parsed, this.#owners.overlaps(ownershipOfGroup(stored)), report);
+    };
+  }
+
   /** Resolves with the names of the deleted groups' rules. */
   async delete(author: RuleAuthor, path: Path, expected?: string): Promise<string[]> {
     await this.#store.catchUp();
-    const groups = this.#find(author, path);
+    const groups = this.#find(asOneOwner(author), path);
     if (groups.length > 0) await this.#store.remove(groups, expected);
     return groups.flatMap(({ group }) => ruleNames(group));
   }
@@ -126,12 +128,13 @@ export class RuleEditor {
 
   /** Adds a group of a backup, unless the cluster has one of that name. */
   async restore(item: object): Promise<'added' | 'present'> {
-    const { namespace, owners, savedBy, tenantLabel, group: given } = item as StoredGroup;
+    const { namespace, owners, savedBy, tenantLabel, qualifier, group: given } = item as StoredGroup;
     const { tenant } = given;
     const group = { ...this.#parse(namespace, JSON.stringify(groupDocument(given)), checkLimits), tenant };
     restoredOwnership({ tenant, tenantLabel, owners });
-    if (savedBy?.some(({ name }) => !name)) throw new CodedError('bad_data', 'its restrictions are invalid');
-    return this.#store.restore({ namespace, group, tenantLabel, owners, savedBy });
+    if (savedBy?.some(({ name }) => !name) || !/^[\w.~-]+$/.test(qualifier ?? '-'))
+      throw new CodedError('bad_data', 'its restrictions are invalid');
+    return this.#store.restore({ namespace, group, tenantLabel, owners, qualifier, savedBy });
   }
 
   #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
@@ -145,20 +148,27 @@ export class RuleEditor {
     return group;
   }
 
-  #owned(author: RuleAuthor, namespace: string, definition: GroupDefinition): StoredGroup {
+  #owned(caller: RuleAuthor, namespace: string, definition: GroupDefinition): StoredGroup {
+    const author = asOneOwner(caller);
     const group = { ...definition, tenant: author.tenant };
-    const replaced = this.#store.replacedBy({ namespace, group });
+    const storedAs = (qualifier?: string): StoredGroup | undefined =>
+      this.#store.replacedBy({ namespace, group, qualifier });
+    const team = teamOf(author.owners);
+    const [own] = this.#find(author, { namespace, group: group.name });
+    const qualifier = own ? own.qualifier : team && freeId(team, (id) => storedAs(id) !== undefined);
+    const replaced = storedAs(qualifier);
     const ownership = this.#owners.afterSave(author, replaced && ownershipOfGroup(replaced));
     if (ownership === undefined)
       throw new CodedError(
         'forbidden',
-        `group "${group.name}" in namespace "${namespace}" belongs to an editor with other selectors; choose another namespace or name`,
+        `group "${group.name}" in namespace "${namespace}" belongs to an editor with other selectors; choose another namespace or name, or ask an admin for a named team or for "torchring access transfer"`,
       );
-    return { namespace, group, tenantLabel: ownership.tenantLabel, owners: ownership.owners };
+    return { namespace, group, tenantLabel: ownership.tenantLabel, owners: ownership.owners, qualifier };
   }
 
+  /** A team's names are its own, so an admin who names no team neither replaces nor deletes its groups. */
   #find(author: RuleAuthor, path: Path): StoredGroup[] {
-    return this.#store
+    const open = this.#store
       .all()
       .filter(
         ({ namespace, group }) =>
@@ -167,5 +177,19 @@ export class RuleEditor {
           group.name === (path.group ?? group.name),
       )
       .filter((stored) => this.#owners.isOpenTo(author, ownershipOfGroup(stored)));
+    const own = open.filter(
+      (stored) =>
+        stored.qualifier !== undefined &&
+        author.owners?.some((owner) => this.#owners.belongsTo(owner, ownershipOfGroup(stored))),
+    );
+    const shared = open.filter(({ qualifier }) => qualifier === undefined);
+    const { localNameOf } = this.#store.kind;
+    const names = new Set(own.map(localNameOf));
+    if (names.size < own.length)
+      throw new CodedError(
+        'bad_data',
+        'several of your teams have a group of the same name; choose one with --team or the parameter "team"',
+      );
+    return [...own, ...shared.filter((stored) => !names.has(localNameOf(stored)))];
   }
 }

@@ -1,7 +1,14 @@
 /** The rules of a file, with the schedules and restrictions that they would run with. */
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
-import { AnchoredRegex, type Labels, Matcher, MatchType, metricNameLabel } from '../../lib/model/index.ts';
+import {
+  AnchoredRegex,
+  type Labels,
+  Matcher,
+  MatchType,
+  metricNameLabel,
+  teamOf,
+} from '../../lib/model/index.ts';
 import { dropsLabel, selectorsOf } from '../../lib/promql/index.ts';
 import { isCacheable } from '../../query/distributed/index.ts';
 import {
@@ -135,7 +142,7 @@ function asRunning(
   return {
     ...group,
     tenant,
-    file: same?.file ?? apiFile(tenant, wanted),
+    file: same?.file ?? apiFile(tenant, wanted, teamOf(author.owners)),
     confinement: confinementOf({ ...group, tenant, tenantLabel, selectors }),
   };
 }
@@ -158,6 +165,7 @@ function assertNoRestrictedNamesake(
   if (meant === undefined) return;
   const options = [
     meant.tenant && `--tenant=${meant.tenant}`,
+    meant.team && `--team=${meant.team}`,
     meant.namespace && `--namespace=${meant.namespace}`,
   ].filter(Boolean);
   throw new CodedError(

@@ -8,6 +8,7 @@ import {
   type RuleOwner,
   type SeriesScope,
   scopeText,
+  teamOf,
 } from '../../lib/model/index.ts';
 import { alertNameLabel } from './alerting_rule.ts';
 import type { RuleConfig, RuleFileChecks, RuleGroupConfig } from './config.ts';
@@ -19,8 +20,11 @@ const sourceTenantsMax = 100;
 export const selectorsOfOwners = (owners: readonly RuleOwner[] | undefined): SeriesScope | undefined =>
   owners?.flatMap(({ selectors }) => selectors);
 
-/** Whether the group is in the author's tenant, and their selectors cover its own. */
+/** Whether the group is in the author's tenant, and is their team's or within their own selectors. */
 export function isOpenTo({ tenant, owners }: RuleAuthor, group: RuleGroupConfig): boolean {
+  const team = teamOf(owners);
+  if (group.team !== undefined && (team ?? group.qualifier) !== undefined)
+    return group.tenant === tenant && group.team === team;
   const [theirs, own] = [selectorsOfOwners(owners), group.confinement?.selectors];
   return group.tenant === tenant && (theirs === undefined || (own !== undefined && isSubscope(own, theirs)));
 }

@@ -62,6 +62,10 @@ export interface RuleGroupConfig extends GroupDefinition {
   readonly isObject?: true;
   /** Present if the group comes from the rules API. */
   readonly namespace?: string;
+  /** The named team that owns it. */
+  readonly team?: string | undefined;
+  /** Keeps the IDs of teams apart: the name of the team that created the group. It stays when the owner changes. */
+  readonly qualifier?: string | undefined;
   /** Set by the node, from the group's tenant and owners. */
   readonly confinement?: Confinement | undefined;
 }

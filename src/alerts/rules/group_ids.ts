@@ -4,14 +4,15 @@ import type { RuleGroupConfig } from './config.ts';
 type Named = Pick<RuleGroupConfig, 'file' | 'name' | 'namespace'>;
 
 /** Stands for the file of a group from the rules API, in metrics and logs too. */
-export const apiFile = (tenant: string | undefined, namespace: string): string =>
-  `api:${tenant ?? ''}/${namespace.replace(/[%;]/g, encodeURIComponent)}`;
+export const apiFile = (tenant: string | undefined, namespace: string, qualifier?: string): string =>
+  `api:${tenant ?? ''}${qualifier ? `@${qualifier}` : ''}/${namespace.replace(/[%;]/g, encodeURIComponent)}`;
 
 /** For a rule file without a `namespace` field: its name without the extension, as in mimirtool. */
 export const namespaceOfFile = (path: string): string => pathSuffix(path, 1).replace(/(?<=.)\.[^.]*$/, '');
 
-/** Groups with the same family continue each other's alerts. Those of different tenants or namespaces never do. */
-export function familyOf({ name, namespace, tenant }: RuleGroupConfig): string {
+/** Groups with the same family continue each other's alerts. Those of different tenants, teams or namespaces never do. */
+export function familyOf({ name, namespace, tenant, qualifier }: RuleGroupConfig): string {
+  if (qualifier !== undefined) return JSON.stringify([tenant, namespace, name, qualifier]);
   return (namespace ?? tenant) === undefined ? `name ${name}` : JSON.stringify([tenant, namespace, name]);
 }
 

@@ -26,6 +26,7 @@ export {
   ResultsRefusedError,
   RuleLimitError,
 } from './errors.ts';
+export { checkForeignWrites } from './foreign_writes.ts';
 export {
   defaultResendDelayMs,
   RuleGroup,

@@ -50,6 +50,8 @@ export interface RuleGroupView {
   /** Absent for a group from a file. */
   readonly source?: 'operator' | 'api';
   readonly tenant?: string;
+  readonly team?: string;
+  readonly qualifier?: string;
   /** Those of the group's owners. */
   readonly selectors?: string;
   readonly sourceTenants?: readonly string[];
@@ -130,13 +132,16 @@ export function ruleGroupView(group: RuleGroup): RuleGroupView {
 
 /** Adds where the group comes from. */
 export function withOrigin(view: RuleGroupView, config: RuleGroupConfig): RuleGroupView {
-  const { file, namespace, isObject, tenant, confinement, sourceTenants, queryOffsetMs } = config;
+  const { file, namespace, isObject, tenant, team, qualifier, confinement, sourceTenants, queryOffsetMs } =
+    config;
   return {
     ...view,
     file: namespace ?? file,
     ...(isObject && { source: 'operator' }),
     ...(namespace !== undefined && { source: 'api' }),
     ...(tenant !== undefined && { tenant }),
+    ...(team && { team }),
+    ...(qualifier && { qualifier }),
     ...(sourceTenants && { sourceTenants }),
     ...(queryOffsetMs ? { queryOffset: queryOffsetMs / 1000 } : {}),
     ...(confinement?.selectors && { selectors: scopeText(confinement.selectors) }),
@@ -144,5 +149,5 @@ export function withOrigin(view: RuleGroupView, config: RuleGroupConfig): RuleGr
 }
 
 /** The `ruleGroupKey` of the view's group. */
-export const keyOfView = ({ source, tenant, file, name }: RuleGroupView): string =>
-  ruleGroupKey(source === 'api' ? apiFile(tenant, file) : file, name);
+export const keyOfView = ({ source, tenant, file, name, qualifier }: RuleGroupView): string =>
+  ruleGroupKey(source === 'api' ? apiFile(tenant, file, qualifier) : file, name);

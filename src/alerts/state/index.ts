@@ -17,4 +17,4 @@ export { ReplicatedRuleState, type RuleAuthority, type RuleStateDeps } from './r
 export { namespaceOf, RuleStateKeys } from './rule_state_keys.ts';
 export { SilenceStore } from './silence_store.ts';
 export { SilentLeader } from './silent_leader.ts';
-export { type StoredTeam, teamIdOf, teamKind } from './team_store.ts';
+export { clusterTeamId, type StoredTeam, teamKind } from './team_store.ts';

@@ -1,18 +1,15 @@
 /** The groups of the rules API as stored documents. */
-import type { AccessEntry } from '../../lib/model/index.ts';
-import {
-  consumerOf,
-  type DocumentKind,
-  type DocumentStore,
-  type Ownership,
-} from '../../storage/documents/index.ts';
+import { type AccessEntry, teamOf } from '../../lib/model/index.ts';
+import type { DocumentKind, DocumentStore, Ownership } from '../../storage/documents/index.ts';
 import { apiFile, type GroupDefinition, ruleGroupKey } from '../rules/index.ts';
 
 /** Also the form in backups. The tenant is part of the group. */
 export interface StoredGroup extends Omit<Ownership, 'tenant'> {
   readonly namespace: string;
   readonly group: GroupDefinition;
-  /** The last editor of a group with `source_tenants`, whose present rights decide which of them it reads. */
+  /** See `RuleGroupConfig`. */
+  readonly qualifier?: string | undefined;
+  /** The last editor of a group with `source_tenants`. */
   readonly savedBy?: readonly AccessEntry[] | undefined;
 }
 
@@ -29,7 +26,10 @@ export const ruleGroupKind: DocumentKind<StoredGroup> = {
   plural: 'rule groups',
   bytesMax: 256 * 1024,
   consumerLimits: { entries: 1_000, bytes: 2 * 1024 * 1024 },
-  keyOf: ({ namespace, group }) => ruleGroupKey(apiFile(group.tenant, namespace), group.name),
+  keyOf: ({ namespace, group, qualifier }) =>
+    ruleGroupKey(apiFile(group.tenant, namespace, qualifier), group.name),
   nameOf: ({ namespace, group }) => `group "${group.name}" in namespace "${namespace}"`,
-  consumerOf: (stored) => consumerOf(ownershipOfGroup(stored)),
+  localNameOf: ({ namespace, group }) => JSON.stringify([namespace, group.name]),
+  ownershipOf: ownershipOfGroup,
+  since: ({ owners, qualifier }) => ((qualifier ?? teamOf(owners)) ? '0.7' : undefined),
 };

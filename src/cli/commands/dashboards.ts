@@ -9,17 +9,17 @@ import { withNode } from '../client/with_node.ts';
 import type { Cli } from '../command.ts';
 import { addNodeCommand, type QueriedNodeValues } from '../options.ts';
 import { table } from './cluster/report.ts';
-import { tenantHeader } from './rules/requests.ts';
+import { type Owner, ownerHeaders } from './rules/requests.ts';
 
-type Values = QueriedNodeValues & { tenant?: string; folder?: string; json?: boolean };
+type Values = QueriedNodeValues & Owner & { folder?: string; json?: boolean };
 /** Resolves with the response's `data`. The path is below `/api/v1/dashboards`. */
 type Send = <Data>(request: Pick<NodeRequest, 'method' | 'path' | 'body'>) => Promise<Data>;
 
 const deadlineMs = 40_000;
 
-function sender(client: ApiClient, { tenant }: Values, cli: Cli): Send {
+function sender(client: ApiClient, owner: Owner, cli: Cli): Send {
   return async (request) => {
-    const headers = { ...(request.body && { 'content-type': 'application/json' }), ...tenantHeader(tenant) };
+    const headers = { ...(request.body && { 'content-type': 'application/json' }), ...ownerHeaders(owner) };
     const path = `/api/v1/dashboards${request.path}`;
     const { status, json, line } = await client.request({ ...request, path, headers, deadlineMs });
     const {
@@ -86,10 +86,9 @@ export function register(program: Command, cli: Cli): void {
     .command('dashboards')
     .description('Load, list, export and delete Grafana dashboards on a running cluster');
   const subcommand = (name: string, description: string): Command =>
-    addNodeCommand(parent, name, description).option(
-      '--tenant <name>',
-      'The tenant that the dashboards belong to.',
-    );
+    addNodeCommand(parent, name, description)
+      .option('--tenant <name>', 'The tenant that the dashboards belong to.')
+      .option('--team <name>', 'The team of the access file; default: your own.');
   const run = (values: Values, work: (send: Send) => Promise<void>): Promise<void> =>
     withNode(values, cli, (client) => work(sender(client, values, cli)));
 

@@ -7,7 +7,7 @@ import type { ApiClient, NodeRequest } from '../client/api_client.ts';
 import { withNode } from '../client/with_node.ts';
 import type { Cli } from '../command.ts';
 import { addNodeCommand, type QueriedNodeValues } from '../options.ts';
-import { tenantHeader } from './rules/requests.ts';
+import { ownerHeaders } from './rules/requests.ts';
 
 interface Values extends QueriedNodeValues {
   readonly tenant?: string;
@@ -28,7 +28,10 @@ export function registerTeamCommands(parent: Command, cli: Cli): void {
   const subcommand = (name: string, description: string): Command =>
     addNodeCommand(parent, name, description)
       .option('--tenant <name>', 'The tenant, sent as X-Scope-OrgID.')
-      .option('--team <id>', 'The team, such as user:shop; default: your own.');
+      .option(
+        '--team <id>',
+        'The name of a team, or an ID such as user:shop or cluster:all; default: your own.',
+      );
   subcommand('load', "Replace a team's receivers and routes. Requires --alertmanager.teams.enable")
     .argument('<file>', 'an alertmanager.yml')
     .argument('[templates...]', 'its template files')
@@ -59,7 +62,7 @@ async function request<T>(
     method,
     path: `/mimir/api/v1/alerts?${new URLSearchParams(team === undefined ? {} : { team })}`,
     deadlineMs: 30_000,
-    headers: { ...tenantHeader(tenant), accept: 'application/json' },
+    headers: { ...ownerHeaders({ tenant }), accept: 'application/json' },
     ...(files && { body: JSON.stringify(files) }),
   });
   const text = String(body).trim();

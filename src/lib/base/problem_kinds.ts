@@ -342,12 +342,17 @@ export const problemKinds = {
   rule_owner_missing: {
     title: 'Rule group without an owner',
     remedy:
-      "Restore the owner's entry or the tenants section, save the group as another editor with selectors, or delete it.",
+      'Give its team an editor, or hand it over with "torchring access transfer", or remove it with "torchring access delete". Restore a missing tenants section.',
+  },
+  dashboard_owner_missing: {
+    title: 'Dashboard without an owner',
+    remedy:
+      'Give its team an editor, or hand it over with "torchring access transfer", or remove it with "torchring access delete".',
   },
   rule_tenant_revoked: {
-    title: 'Rule group lost a source tenant',
+    title: 'Access to a source tenant was revoked',
     remedy:
-      "Restore the editor's access, save the group as an editor who may read those tenants, or remove them from source_tenants.",
+      'Restore the access, save the group as an editor who may read those tenants, or remove them from source_tenants.',
   },
   slo_retention_short: {
     title: 'SLO longer than the retention',
@@ -356,7 +361,7 @@ export const problemKinds = {
   },
   rule_outside_selectors: {
     title: "Rule outside its owner's selectors",
-    remedy: "Correct the rule and save its group again, or restore the owner's selectors.",
+    remedy: "Correct the rule and save its group again, or change the team's selectors or may_write_to.",
   },
   alert_leader_silent: {
     title: 'Nobody is notified',
@@ -364,7 +369,8 @@ export const problemKinds = {
   },
   team_routing: {
     title: "Team's routing needs attention",
-    remedy: 'Restore what is missing, or run "torchring alertmanager delete --team ID".',
+    remedy:
+      'Restore what is missing, hand it over with "torchring access transfer", or run "torchring alertmanager delete --team ID".',
   },
   notifications_failing: {
     title: 'Notifications failing',

@@ -99,13 +99,23 @@ export {
   type RetentionRule,
 } from './policy/history_rules.ts';
 export { sentMetadata, withOwnedMetadata } from './policy/owned_metadata.ts';
-export { type AccessEntry, type RuleAuthor, type RuleOwner, tenantProblem } from './policy/ownership.ts';
+export {
+  type AccessEntry,
+  type ListedOwner,
+  type RuleAuthor,
+  type RuleOwner,
+  teamOf,
+  tenantProblem,
+} from './policy/ownership.ts';
 export { limitId, type SeriesLimit } from './policy/series_limit.ts';
 export {
   compileScope,
+  isSameScope,
   isSubscope,
   isWithinScope,
   type MatcherSpec,
+  type Overlap,
+  overlapsOf,
   type SeriesScope,
   scopeTest,
   scopeText,

@@ -28,7 +28,7 @@ export {
   MemoryScope,
   queryMemory,
 } from './query_memory.ts';
-export { dropsLabel } from './result_labels.ts';
+export { assignedLabels, dropsLabel } from './result_labels.ts';
 export { parseSelector, type SelectorOptions } from './selector.ts';
 export type { ValueType } from './signatures.ts';
 export { type FunctionName, type FunctionSignature, functionSignatures } from './signatures.ts';

@@ -1,6 +1,6 @@
 import { MatchType } from '../model/index.ts';
 import { typeOf } from './check.ts';
-import { type BinaryExpr, type CallExpr, type Expr, selectorsOf } from './tree.ts';
+import { type BinaryExpr, type CallExpr, type Expr, selectorsOf, unwrapParens, walk } from './tree.ts';
 
 /** Whether the expression's form shows that it has results without the label, whatever labels its inputs have. */
 export function dropsLabel(expr: Expr, label: string): boolean {
@@ -47,4 +47,30 @@ function callDrops({ func, args }: CallExpr, label: string): boolean {
   const setsLabel =
     func === 'info' || (func.startsWith('label_') && target?.kind === 'string' && target.value === label);
   return !setsLabel && dropsLabel(input, label);
+}
+
+/** The labels that the expression can set, whatever its inputs have. A value is undefined if it depends on them. */
+export function assignedLabels(expr: Expr): { name: string; value: string | undefined }[] {
+  const assigned: { name: string; value: string | undefined }[] = [];
+  const textOf = (arg: Expr | undefined): string | undefined => {
+    const inner = arg && unwrapParens(arg);
+    return inner?.kind === 'string' ? inner.value : undefined;
+  };
+  const add = (name: string | undefined, value?: string): void => {
+    if (name !== undefined) assigned.push({ name, value: value?.includes('$') ? undefined : value });
+  };
+  walk(expr, (node) => {
+    if (node.kind === 'aggregate') add(textOf(node.param));
+    if (node.kind !== 'call') return;
+    const { func, args } = node;
+    if (func === 'label_replace') add(textOf(args[1]), textOf(args[2]));
+    else if (func === 'label_join' || func === 'histogram_quantiles') add(textOf(args[1]));
+    else if (func.startsWith('absent'))
+      assigned.push(
+        ...selectorsOf(node).flatMap(({ matchers }) =>
+          matchers.filter(({ type }) => type === MatchType.Equal),
+        ),
+      );
+  });
+  return assigned;
 }

@@ -49,6 +49,7 @@ class Api {
   readonly #store = new DocumentStore(
     ruleGroupKind,
     fakeCluster({
+      members: { hasVersion: () => true },
       raft: {
         keyed: (space) => ({
           get: (key) => this.state.get(space, key),
@@ -108,13 +109,13 @@ class Api {
   }
 
   /** Each user's token is their name. Resolves with what each group reads. */
-  async reload(entries: Record<string, object>): Promise<string[]> {
+  async reload(entries: Record<string, object>, teams: object[] = []): Promise<string[]> {
     const list = Object.entries(entries).map(([name, grant]) => ({
       name,
       token_sha256: sha256(name),
       ...grant,
     }));
-    this.#access = await loadAccess('access.yml', async () => JSON.stringify({ users: list }));
+    this.#access = await loadAccess('access.yml', async () => JSON.stringify({ users: list, teams }));
     this.#owners.configure(ruleOwners(this.#access), undefined);
     this.ruleCatalog.configure({
       groups: [],
@@ -333,7 +334,7 @@ test('a refused group changes nothing, and the response says why', async (contex
   );
 });
 
-test("a group follows its owner's selectors, and keeps them when the owner is removed", async (context) => {
+test('a group keeps its selectors whatever happens to the editor who saved it', async (context) => {
   const api = await new Api().start(context);
   await api.send('shop POST /n', group());
   assert.equal(await api.send('bank GET'), '200 {}\n');
@@ -342,14 +343,97 @@ test("a group follows its owner's selectors, and keeps them when the owner is re
   assert.match(await api.send('colleague POST /n', group('g', { limit: 1 })), /^202/);
   assert.match(await api.send('root POST /n', group('g', { limit: 2 })), /^202/);
   assert.deepEqual(await api.reload(users), ['{team="shop"}']);
-  assert.deepEqual(await api.reload({ ...users, shop: { role: 'editor', selectors: ['{app="cart"}'] } }), [
-    '{app="cart"}',
-  ]);
   const { shop: _, ...remaining } = users;
-  assert.deepEqual(await api.reload(remaining), ['{team="shop"}']);
-  assert.match(api.ruleCatalog.problems()[0]?.message ?? '', /belongs to user shop/);
-  await api.send('colleague POST /n', group());
-  assert.deepEqual(api.ruleCatalog.problems(), []);
+  const wider = { role: 'editor', selectors: ['{team="shop"}', '{team="bank"}'] };
+  for (const changed of [{}, { shop: users.bank }, { shop: wider }, { shop: users.root }]) {
+    assert.deepEqual(await api.reload({ ...remaining, ...changed }), ['{team="shop"}']);
+    assert.equal(api.status, '');
+    assert.equal(await api.send('bank GET'), '200 {}\n');
+    assert.match(await api.send('colleague POST /n', group()), /^202/);
+  }
+  assert.deepEqual(await api.reload({ shop: users.bank }), ['{team="shop"}']);
+  assert.match(api.status, /^rule_owner_missing: .*belongs to user:shop and stays in use for {team="shop"}/);
+});
+
+const team = (name: string, more: object = {}) => ({
+  name,
+  selectors: [`{namespace="${name}"}`, `{team="${name}"}`],
+  ...more,
+});
+const member = (...teams: string[]) => ({ role: 'editor', teams });
+
+test('teams have names of their own, which only their members and a user who names the team reach', async (context) => {
+  const api = await new Api().start(context);
+  const people = {
+    root: users.root,
+    ann: member('shop'),
+    bob: member('pay'),
+    two: member('shop', 'pay'),
+    sre: member('all'),
+  };
+  await api.reload(people, [
+    team('shop'),
+    team('pay'),
+    { name: 'all', selectors: ['{namespace=~".+"}', '{team=~".+"}'] },
+  ]);
+  const names = ['ann', 'bob', 'sre', 'root'];
+  for (const [at, name] of names.entries()) await api.send(`${name} POST /n`, group('g', { limit: at + 1 }));
+  for (const [at, name] of names.entries())
+    assert.deepEqual(await api.read(`${name} GET`), { n: [JSON.parse(group('g', { limit: at + 1 }))] });
+  api.ruleCatalog.publish();
+  assert.deepEqual(
+    [...api.ruleCatalog.groups.keys()],
+    ['api:@shop/n;g', 'api:@pay/n;g', 'api:@all/n;g', 'api:/n;g'],
+  );
+  for (const line of ['two POST /n', 'two DELETE /n'])
+    assert.match(await api.send(line, group()), /^400 .*several teams/);
+  assert.match(await api.send('two GET /n/g'), /^400 several of your teams/);
+  assert.match(await api.send('two GET /n/g?team=pay'), /limit: 2/);
+  assert.match(await api.send('root GET /n/g', undefined, { 'x-torchring-team': 'shop' }), /limit: 1/);
+  for (const name of ['bob', 'sre'])
+    assert.match(await api.send(`${name} DELETE /n?team=shop`), /^403 .*not in the team/);
+  assert.match(await api.send('root GET ?team=shpo'), /^403 .*no team "shpo"/);
+  const restored = await new Api().start(context);
+  for (const stored of api.ruleEditor.all())
+    await restored.ruleEditor.restore(JSON.parse(JSON.stringify(stored)));
+  assert.equal(JSON.stringify(restored.ruleEditor.all()), JSON.stringify(api.ruleEditor.all()));
+});
+
+test("a team's rule may not set labels that select another team's series, unless the admin allows it", async (context) => {
+  const api = await new Api().start(context);
+  const reload = (more = {}) =>
+    api.reload({ bob: member('pay') }, [
+      team('shop'),
+      team('pay', more),
+      { name: 'sre', selectors: ['{team=~".+"}'] },
+    ]);
+  const save = (expr: string, labels = {}, kind = 'alert') =>
+    api.send(
+      'bob POST /n',
+      group('g', { labels: { namespace: 'pay' }, rules: [{ [kind]: 'shop_queue', expr, labels }] }),
+    );
+  await reload();
+  for (const response of [
+    await save('x', { team: 'shop' }),
+    await save('vector(1003)', { team: 'shop' }, 'record'),
+    await save('x', { team: '{{ "shop" }}' }),
+    await save('label_replace(x, ("team"), "shop", "", "")', { team: '{{ $labels.team }}' }),
+    await save('label_replace(x, "team", "$1", "a", "(.*)")'),
+    await save('label_join(x, "team", "", "a")'),
+    await save('absent(x{team="shop"})'),
+  ])
+    assert.match(response, /^400 .*sets the label team, .*{team="shop"} of the team shop/);
+  for (const response of [
+    await save('x'),
+    await save('x', { team: '{{ $labels.team }}' }),
+    await save('label_join(x, "team", "", "a")', { team: 'pay' }),
+  ])
+    assert.match(response, /^202/);
+  await reload({ may_write_to: ['shop'] });
+  assert.match(await save('x', { team: 'shop' }), /^202/);
+  assert.equal(api.status, '');
+  await reload();
+  assert.match(api.status, /^rule_outside_selectors: .*would now be refused/);
 });
 
 test('tenants have their own namespaces, and read only the source tenants that their editor may', async (context) => {
@@ -364,7 +448,7 @@ test('tenants have their own namespaces, and read only the source tenants that t
   assert.deepEqual(await api.reload(users), ['{tenant="eu"} or {tenant="us"}', '{tenant="eu"}']);
 });
 
-test('a group stops reading a source tenant that its last editor has lost, also after a restore', async (context) => {
+test('the status names a group whose last editor has lost a source tenant, also after a restore', async (context) => {
   const [api, restored] = [await new Api().start(context), await new Api().start(context)];
   const save = (user: string): Promise<string> =>
     api.send(`${user} POST /n`, group('g', { source_tenants: ['eu', 'us'] }), { 'x-scope-orgid': 'eu' });
@@ -375,7 +459,7 @@ test('a group stops reading a source tenant that its last editor has lost, also 
     for (const entries of [{ both: users.eu }, { both: users.shop }, { both: { role: 'writer' } }, removed]) {
       assert.deepEqual(await node.reload(users), ['{tenant="eu"} or {tenant="us"}']);
       assert.equal(node.status, '');
-      assert.deepEqual(await node.reload(entries), ['{tenant="eu"}']);
+      assert.deepEqual(await node.reload(entries), ['{tenant="eu"} or {tenant="us"}']);
       assert.match(node.status, /^rule_tenant_revoked: .*of tenant eu .*\[us\].*user both/);
     }
   assert.match(await save('eu'), /^400 .*you may read only/);
@@ -384,10 +468,14 @@ test('a group stops reading a source tenant that its last editor has lost, also 
   assert.equal(api.status, '');
 });
 
-test('a group that has lost all its source tenants reads nothing', async (context) => {
+test('a group reads the source tenants that its team has, whoever saved it', async (context) => {
   const api = await new Api().start(context);
+  const teams = (...tenants: string[]) => [{ name: 'ops', tenants }];
+  await api.reload({ both: member('ops') }, teams('eu', 'us'));
   await api.send('both POST /n', group('g', { source_tenants: ['us'] }), { 'x-scope-orgid': 'eu' });
-  assert.deepEqual(await api.reload({ both: users.eu }), ['{tenant="", tenant!=""}']);
+  assert.deepEqual(await api.reload({ other: member('ops') }, teams('eu', 'us')), ['{tenant="us"}']);
+  assert.equal(api.status, '');
+  assert.deepEqual(await api.reload({ other: member('ops') }, teams('eu')), ['{tenant="", tenant!=""}']);
 });
 
 test("the status names a rule that no longer fits its owner's selectors, before it is evaluated", async (context) => {
@@ -395,11 +483,12 @@ test("the status names a rule that no longer fits its owner's selectors, before 
   const save = (labels: object): Promise<string> =>
     api.send('shop POST /n', group('g', { rules: [{ alert: 'A', expr: 'sum(x) > 1', labels }] }));
   const statusWith = async (...selectors: string[]): Promise<string> => {
-    await api.reload({ shop: { role: 'editor', selectors } });
+    await api.reload({ shop: member('shop') }, [{ name: 'shop', selectors }]);
     return api.status;
   };
+  await statusWith('{team="shop"}');
   await save({});
-  const dropsTeam = /^rule_outside_selectors: .*user shop.*"A": the expression drops team/;
+  const dropsTeam = /^rule_outside_selectors: .*team shop.*"A": the expression drops team/;
   assert.match(await statusWith('{team=~"shop.*"}'), dropsTeam);
   assert.equal(await statusWith('{team="store"}'), '');
   assert.match(await statusWith('{team="bank"}', '{team="shop"}'), dropsTeam);

@@ -25,7 +25,7 @@ import {
   UnsentAlerts,
 } from '../../services/external_alertmanagers/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
-import { DocumentStore, Owners } from '../../storage/documents/index.ts';
+import { DocumentStore, Inventory, Owners } from '../../storage/documents/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import { ruleFileChecks } from '../config/config_files.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
@@ -39,6 +39,7 @@ export interface AlertingServices extends TeamServices {
   readonly sendAlerts: SendAlerts;
   readonly rules: RuleManager;
   readonly owners: Owners;
+  readonly inventory: Inventory;
   readonly ruleCatalog: RuleCatalog;
   readonly ruleEditor: RuleEditor;
   readonly alerts: AlertService;
@@ -76,7 +77,8 @@ export function wireAlerting(
   const sender = new AlertSender(endpoints, { clock, log, registry, unsent });
   context.onStop(() => sender.stop());
   const owners = new Owners(() => policyInForce(cluster.raft)?.policy.tenants?.label);
-  const teams = wireTeams(context, owners, (config) => alerts.configure(config));
+  const inventory = new Inventory(owners);
+  const teams = wireTeams(context, owners, inventory, (config) => alerts.configure(config));
   const quorum = new QuorumWatch(cluster, clock, flags.minorityAlertDelayMs);
   const sendAlerts: SendAlerts = (posted, fence, consumer) => {
     // Rule evaluation does not wait for external Alertmanagers.
@@ -122,8 +124,9 @@ export function wireAlerting(
     silences,
     unsent,
     owners,
+    inventory,
     ...teams,
-    ...wireCatalog(context, rules, owners),
+    ...wireCatalog(context, rules, owners, inventory),
   };
 }
 
@@ -132,9 +135,10 @@ function wireCatalog(
   context: ClusterContext,
   manager: RuleManager,
   owners: Owners,
+  inventory: Inventory,
 ): Pick<AlertingServices, 'ruleCatalog' | 'ruleEditor'> {
   const { cluster, clock, flags } = context;
-  const store = new DocumentStore(ruleGroupKind, cluster);
+  const store = inventory.add(new DocumentStore(ruleGroupKind, cluster));
   const checks = ruleFileChecks(flags.enableFeatures);
   const ruleCatalog = new RuleCatalog({ store, manager, owners, checks, clock });
   const onEntries = (space: string): void => {

@@ -30,6 +30,7 @@ import { exploreRoutes } from '../routes/explore.ts';
 import { inspectionRoutes } from '../routes/inspection.ts';
 import { countMetricUse, metricUseRoutes } from '../routes/metric_use.ts';
 import { type NodeApi, withRules } from '../routes/node_api.ts';
+import { ownerRoutes } from '../routes/owners.ts';
 import { replayRoutes } from '../routes/replay.ts';
 import { usageRoutes } from '../routes/usage.ts';
 import { reachableAddress } from './cluster_options.ts';
@@ -42,6 +43,7 @@ const routes = [
   exploreRoutes,
   inspectionRoutes,
   metricUseRoutes,
+  ownerRoutes,
   replayRoutes,
   usageRoutes,
 ];

@@ -106,7 +106,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
     pushgateway,
     status,
     recovery,
-    storedDashboards: wireDashboards(context, alerting.owners),
+    storedDashboards: wireDashboards(context, alerting.owners, alerting.inventory),
     stop,
   };
 }

@@ -2,7 +2,7 @@
 import { TeamEditor, TeamRouting } from '../../actors/index.ts';
 import { type AlertmanagerConfig, teamHosts } from '../../alerts/alertmanager/index.ts';
 import { teamKind } from '../../alerts/state/index.ts';
-import { DocumentStore, type Owners } from '../../storage/documents/index.ts';
+import { DocumentStore, type Inventory, type Owners } from '../../storage/documents/index.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface TeamServices {
@@ -14,10 +14,11 @@ export interface TeamServices {
 export function wireTeams(
   context: ClusterContext,
   owners: Owners,
+  inventory: Inventory,
   onChange: (config: AlertmanagerConfig | undefined) => void,
 ): TeamServices {
   const { cluster, flags, clock, log, externalUrl } = context;
-  const store = new DocumentStore(teamKind, cluster);
+  const store = inventory.add(new DocumentStore(teamKind, cluster));
   const routing = new TeamRouting({ store, owners, isExclusive: !flags.teamsContinue, clock, onChange });
   const publish = (): void => routing.publish();
   const onEntries = (space: string): void => {

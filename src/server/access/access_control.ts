@@ -14,7 +14,7 @@ import { type Access, anonymousName } from './access_file.ts';
 import type { AuditLog } from './audit_log.ts';
 import type { Authenticator, Caller } from './authenticator.ts';
 import { Denial } from './denial.ts';
-import { everybody, permitFor, type Tenancy } from './permits.ts';
+import { actingFor, everybody, permitFor, type Tenancy, type User } from './permits.ts';
 import type { Sessions } from './sessions.ts';
 import { hasTenantHeader, namedTenants } from './tenants.ts';
 
@@ -36,8 +36,9 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
   app.addHook('onRequest', async (request, reply) => {
     const { role, ...route } = request.routeOptions.config.access ?? undeclared;
     const access = control.access();
-    if (request.is404 || role === 'anyone' || (access === undefined && !hasTenantHeader(request.headers)))
-      return undefined;
+    const team = route.isForRules ? namedTeam(request) : undefined;
+    const isOpen = (access ?? team) === undefined && !hasTenantHeader(request.headers);
+    if (request.is404 || role === 'anyone' || isOpen) return undefined;
     try {
       const caller = access && (await control.authenticator.caller(access, request));
       if (caller !== undefined) {
@@ -45,11 +46,8 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
         assertIntended(request, caller, role);
       }
       const user = caller ?? everybody;
-      const needsLabel = hasTenantHeader(request.headers) || user.grants.some(({ tenants }) => tenants);
-      const label = needsLabel ? control.tenantLabel() : undefined;
-      const tenancy: Tenancy = { label, named: label === undefined ? [] : namedTenants(request.headers) };
-      const permit = permitFor(user, { role, ...route }, tenancy);
-      grantPermit(request, permit);
+      const acting = team === undefined ? user : actingFor(user, access, team);
+      grantPermit(request, permitFor(acting, { role, ...route }, tenancyOf(request, acting, control)));
       return undefined;
     } catch (error) {
       return sendDenial(reply, error instanceof CodedError ? new Denial(503, error.message) : error, control);
@@ -61,6 +59,19 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
     if (caller !== undefined) auditRequest(control.audit, request, caller, reply.statusCode);
     done();
   });
+}
+
+function tenancyOf({ headers }: FastifyRequest, { grants }: User, control: AccessControl): Tenancy {
+  const needsLabel = hasTenantHeader(headers) || grants.some(({ tenants }) => tenants);
+  const label = needsLabel ? control.tenantLabel() : undefined;
+  return { label, named: label === undefined ? [] : namedTenants(headers) };
+}
+
+/** A parameter with a colon is the ID of an Alertmanager configuration, which its routes resolve. */
+function namedTeam(request: FastifyRequest): string | undefined {
+  const parameter = Params.of(request).text('team');
+  const isId = parameter?.includes(':') && request.routeOptions.url?.includes('/api/v1/alerts');
+  return (isId ? undefined : parameter) ?? (request.headers['x-torchring-team']?.toString() || undefined);
 }
 
 /** Another site can make a browser send its cookie, certificate or password, but must not change anything with it. */

@@ -28,10 +28,22 @@ export interface Grant {
   readonly tenants?: readonly string[] | undefined;
   /** False for a client that reads no warnings. */
   readonly partialResponse?: boolean | undefined;
+  /** The team that the selectors and tenants come from. */
+  readonly team?: string;
 }
 
-export interface UserEntry extends Grant {
+export interface TeamEntry extends Pick<Grant, 'selectors' | 'tenants'> {
   readonly name: string;
+  readonly mayWriteTo: readonly string[];
+}
+
+/** A user or an OIDC group. Its rights are those of `grantsOf`. */
+export interface Entry extends Omit<Grant, 'team'> {
+  readonly name: string;
+  readonly teams?: readonly string[] | undefined;
+}
+
+export interface UserEntry extends Entry {
   /** Empty for a user whose name the web configuration proves. */
   readonly tokenSha256: string;
 }
@@ -43,11 +55,12 @@ export interface OidcSettings {
   /** Undefined: the usual ones, as far as the provider advertises them. */
   readonly scopes: readonly string[] | undefined;
   readonly groupsClaim: string;
-  readonly groups: readonly (Grant & { readonly name: string })[];
+  readonly groups: readonly Entry[];
 }
 
 export interface AccessFile {
   readonly anonymous: Role | 'none' | undefined;
+  readonly teams: readonly TeamEntry[];
   readonly users: readonly UserEntry[];
   readonly oidc: OidcSettings | undefined;
 }
@@ -57,9 +70,7 @@ export interface Access extends AccessFile {
   readonly oidcSecret: string;
 }
 
-const grantFields: Fields<Grant & { name: string }> = {
-  name: field('name', string),
-  role: field('role', oneOf(roles)),
+const scopeFields: Fields<Pick<Grant, 'selectors' | 'tenants'>> = {
   // A field without a value is read as an empty list, which must not be mistaken for no restriction.
   selectors: field<Grant['selectors']>(
     'selectors',
@@ -71,17 +82,48 @@ const grantFields: Fields<Grant & { name: string }> = {
     list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' }),
     undefined,
   ),
+};
+
+const teamNames = list(string, { nullItem: 'a team is missing' });
+
+const grantFields: Fields<Entry> = {
+  name: field('name', string),
+  role: field('role', oneOf(roles)),
+  ...scopeFields,
+  teams: field<Entry['teams']>('teams', teamNames, undefined),
   partialResponse: field('partial_response', optional(bool)),
 };
 
-function checkGrant({ name, role, selectors, tenants }: Grant & { name: string }, report: Report): void {
-  if (name === '') report('name is required');
-  if (role === undefined) report(`role is required: one of ${roles.join(', ')}`);
+function checkScope({ selectors, tenants }: Entry | TeamEntry, report: Report): void {
   if (selectors?.length === 0) report(emptyList, 'selectors');
   if (tenants?.length === 0) report(emptyList, 'tenants');
-  if (role === 'admin' && (selectors ?? tenants) !== undefined)
-    report('an admin cannot be restricted by selectors or tenants', 'role');
 }
+
+function checkGrant(entry: Entry, report: Report): void {
+  const { name, role, selectors, tenants, teams } = entry;
+  if (name === '') report('name is required');
+  if (role === undefined) report(`role is required: one of ${roles.join(', ')}`);
+  checkScope(entry, report);
+  if (teams?.length === 0) report('the list is empty; name a team, or remove the entry', 'teams');
+  if (teams && (selectors ?? tenants))
+    report('an entry with teams gets its selectors and tenants from them; remove its own', 'teams');
+  if (role === 'admin' && (selectors ?? tenants ?? teams) !== undefined)
+    report(`an admin cannot be restricted by ${teams ? 'teams' : 'selectors or tenants'}`, 'role');
+}
+
+const team = object<TeamEntry>(
+  { name: field('name', string), ...scopeFields, mayWriteTo: field('may_write_to', teamNames) },
+  (entry, report) => {
+    // The name is part of IDs, and is sent in a header.
+    if (!/^[a-z\d][\w.-]{0,62}$/i.test(entry.name))
+      report(
+        'a team name has 1 to 63 of A-Z, a-z, 0-9, ".", "_" and "-", and starts with a letter or digit',
+        'name',
+      );
+    if ((entry.selectors ?? entry.tenants) === undefined) report('a team needs selectors, tenants or both');
+    checkScope(entry, report);
+  },
+);
 
 const tokenSha256 = decode.fromText('', (text) => {
   // The value is not quoted, since it may be a token that was pasted by mistake.
@@ -124,6 +166,7 @@ const oidc = object<OidcSettings>(
 
 const accessFile = object<AccessFile>({
   anonymous: field('anonymous', oneOf([...roles, 'none'] as const)),
+  teams: field('teams', list(team, { nullItem: 'a team is missing' })),
   users: field('users', list(user, { nullItem: 'a user is missing' })),
   oidc: field('oidc', optional(oidc)),
 });
@@ -141,6 +184,22 @@ function crossProblems({ anonymous, users, oidc: settings }: AccessFile): [strin
   return problems;
 }
 
+function teamProblems({ teams, users, oidc: settings }: AccessFile): [string, string][] {
+  const names = teams.map(({ name }) => name);
+  const unknown = (path: string, named: readonly string[] = []): [string, string][] =>
+    named
+      .filter((name) => !names.includes(name))
+      .map((name) => [path, `the teams section has no team "${name}"`]);
+  return [
+    ...names.flatMap((name, at): [string, string][] =>
+      names.indexOf(name) < at ? [[`teams[${at}].name`, `the team "${name}" is repeated`]] : [],
+    ),
+    ...teams.flatMap((entry, at) => unknown(`teams[${at}].may_write_to`, entry.mayWriteTo)),
+    ...users.flatMap((entry, at) => unknown(`users[${at}].teams`, entry.teams)),
+    ...(settings?.groups ?? []).flatMap((entry, at) => unknown(`oidc.groups[${at}].teams`, entry.teams)),
+  ];
+}
+
 /** `users[2].role` as `['users', 2, 'role']`. */
 const stepsOf = (path: string): (string | number)[] =>
   (path.match(/\w+/g) ?? []).map((step) => (/^\d+$/.test(step) ? Number(step) : step));
@@ -149,7 +208,7 @@ const stepsOf = (path: string): (string | number)[] =>
 export async function loadAccess(file: string, readText: (path: string) => Promise<string>): Promise<Access> {
   const text = await readText(file);
   const { value } = decodeYaml(text, accessFile, { file, directory: dirname(file) });
-  const problems = crossProblems(value);
+  const problems = [...crossProblems(value), ...teamProblems(value)];
   let oidcSecret = '';
   try {
     if (value.oidc?.clientSecretFile) oidcSecret = (await readText(value.oidc.clientSecretFile)).trim();

@@ -19,6 +19,7 @@ import type { Identity } from './identity.ts';
 import { keepLogin, takeLogin } from './pending_logins.ts';
 import { includes, lacksRole } from './permits.ts';
 import { sessionLifetimeMs } from './sessions.ts';
+import { actsFor } from './teams.ts';
 
 const formBytesMax = 16 * 1024;
 const auditEntriesDefault = 1_000;
@@ -108,6 +109,9 @@ async function sessionView(control: AccessControl, request: FastifyRequest): Pro
     credential,
     roles: roles.filter((role) => grants.some((grant) => includes(grant.role, role))),
     restrictions: restrictions.includes('') ? [] : restrictions,
+    teams: access.teams
+      .filter((team) => grants.some((grant) => includes(grant.role, 'editor') && actsFor(grant, team)))
+      .map((team) => team.name),
     hasTenants: control.tenantLabel() !== undefined,
     hasPasswords: control.authenticator.hasPasswords,
     hasOidc: access.oidc !== undefined,

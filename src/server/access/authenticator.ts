@@ -11,6 +11,7 @@ import type { Identity } from './identity.ts';
 import { OidcDiscovery } from './oidc_discovery.ts';
 import type { User } from './permits.ts';
 import type { Sessions } from './sessions.ts';
+import { grantsOf } from './teams.ts';
 import { sha256 } from './tokens.ts';
 
 export interface Caller extends User {
@@ -79,7 +80,7 @@ export class Authenticator {
     const named = (name: string): UserEntry | undefined =>
       access.users.find((entry) => entry.name === name && entry.tokenSha256 === '');
     const user = (entry: UserEntry | undefined): User | undefined =>
-      entry && { name: entry.name, grants: [entry] };
+      entry && { name: entry.name, grants: grantsOf(access, entry) };
     switch (identity.via) {
       case 'token':
         return user(this.#tokens(access).get(identity.sha256));
@@ -93,7 +94,7 @@ export class Authenticator {
         const groups = access.oidc.groups.filter(({ name }) => identity.groups.includes(name));
         const { name, noGroupReason } = identity;
         return groups.length > 0
-          ? { name, grants: groups }
+          ? { name, grants: groups.flatMap((group) => grantsOf(access, group)) }
           : { name, grants: anonymousGrants(access), noGroupReason };
       }
     }

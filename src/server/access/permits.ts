@@ -5,12 +5,12 @@ import {
   type MatcherSpec,
   MatchType,
   type RuleAuthor,
-  type RuleOwner,
   type SeriesScope,
 } from '../../lib/model/index.ts';
 import { type Permit, type Role, type RouteAccess, roles } from '../api/index.ts';
 import { type AccessFile, anonymousName, type Grant } from './access_file.ts';
 import { Denial } from './denial.ts';
+import { actsFor, asOwner, entryOf, grantsIn, inTeam } from './teams.ts';
 
 export interface User {
   /** Undefined without an access file. */
@@ -44,6 +44,18 @@ export const includes = (role: Role | undefined, needed: Role): boolean =>
 
 export const lacksRole = ({ name, noGroupReason }: User, role: Role): Denial =>
   new Denial(403, `user ${name} lacks the role ${role}${noGroupReason ? `: ${noGroupReason}` : ''}`);
+
+/** The user with only the rights of one team. Throws Denial. */
+export function actingFor(user: User, file: AccessFile | undefined, name: string): User {
+  const team = file?.teams.find((one) => one.name === name);
+  const grants = user.grants.flatMap((grant) => (team && actsFor(grant, team) ? inTeam(grant, team) : []));
+  // Without any grant, `permitFor` asks for a credential.
+  if (grants.length > 0 || user.grants.length === 0) return { ...user, grants };
+  throw new Denial(
+    403,
+    team ? `user ${user.name} is not in the team ${name}` : `the access file has no team "${name}"`,
+  );
+}
 
 /** Throws Denial. */
 export function permitFor(
@@ -92,35 +104,15 @@ function authorOf(
   tenant: string | undefined,
 ): RuleAuthor {
   const own = grants.filter(({ tenants }) => tenants?.includes(tenant ?? '') ?? true);
-  const isRestricted = own.every(({ selectors }) => selectors);
+  const isRestricted = own.every(({ selectors, team }) => selectors ?? team);
+  // Several groups of a user can be in one team.
+  const distinct = [...new Map(own.map((grant) => [grant.team ?? grant, grant])).values()];
   return {
     tenant,
-    owners: isRestricted ? own.flatMap(asOwner) : undefined,
-    entries: grants.every(({ name }) => name) ? grants.map(entryOf) : undefined,
+    owners: isRestricted ? distinct.map(asOwner) : undefined,
+    entries: grants.every(({ name, team }) => name ?? team) ? grants.map(entryOf) : undefined,
     readable: scopeOf(grants, { label, named: [] }),
   };
-}
-
-const entryOf = (grant: Grant): AccessEntry => ({
-  kind: 'tokenSha256' in grant ? 'user' : 'group',
-  name: grant.name ?? '',
-});
-
-const grantsIn = (file: AccessFile | undefined): Grant[] => [
-  ...(file?.users ?? []),
-  ...(file?.oidc?.groups ?? []),
-];
-
-function asOwner(grant: Grant): RuleOwner[] {
-  const { selectors } = grant;
-  return selectors ? [{ ...entryOf(grant), selectors }] : [];
-}
-
-/** The entries that can own rule groups: editors with selectors. */
-export function ruleOwners(file: AccessFile | undefined): RuleOwner[] {
-  return grantsIn(file)
-    .filter(({ role }) => role === 'editor')
-    .flatMap(asOwner);
 }
 
 /** Returns a function that gives the series that some entries may read together, or undefined for all series. */
@@ -128,8 +120,11 @@ export function readRights(
   file: AccessFile | undefined,
 ): (entries: readonly AccessEntry[], tenantLabel: string) => SeriesScope | undefined {
   const readers = Map.groupBy(
-    grantsIn(file).filter(({ role }) => includes(role, 'viewer')),
-    ({ name }) => name,
+    [
+      ...grantsIn(file).filter(({ role, team }) => team === undefined && includes(role, 'viewer')),
+      ...(file?.teams ?? []).map((team) => inTeam({ role: 'viewer' }, team)),
+    ],
+    (grant) => entryOf(grant).name,
   );
   const grantsOf = ({ kind, name }: AccessEntry): Grant[] =>
     readers.get(name)?.filter((grant) => entryOf(grant).kind === kind) ?? [];

@@ -4,7 +4,7 @@ import type { FastifyRequest } from 'fastify';
 import { Document, visit } from 'yaml';
 import { CodedError } from '../../lib/base/index.ts';
 import { decodeFileText } from '../../lib/config/index.ts';
-import type { RuleAuthor } from '../../lib/model/index.ts';
+import { type RuleAuthor, teamOf } from '../../lib/model/index.ts';
 import { auditNotes, permitOf } from './access.ts';
 import { statusOfError } from './errors.ts';
 import { statusOf } from './refusals.ts';
@@ -18,7 +18,8 @@ export const documentStatus = (error: unknown): number =>
 
 /** Names the changed document in the audit log. Empty fields are left out. */
 export function noteChange(request: FastifyRequest, fields: object, action?: string): void {
-  const parts = Object.entries({ tenant: authorOf(request).tenant, ...fields }).filter(([, value]) => value);
+  const { tenant, owners } = authorOf(request);
+  const parts = Object.entries({ tenant, team: teamOf(owners), ...fields }).filter(([, value]) => value);
   auditNotes.set(request, {
     subject: parts.map((part) => part.join('=')).join(' '),
     ...(action && { action }),

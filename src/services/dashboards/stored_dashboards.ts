@@ -3,13 +3,21 @@ import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import { confinementOf } from '../../alerts/rules/index.ts';
-import { CodedError } from '../../lib/base/index.ts';
-import { compileScope, isSubscope, type RuleAuthor, type SeriesScope } from '../../lib/model/index.ts';
+import { CodedError, type Problem } from '../../lib/base/index.ts';
+import {
+  compileScope,
+  isSubscope,
+  type RuleAuthor,
+  type SeriesScope,
+  teamOf,
+} from '../../lib/model/index.ts';
 import { uidFrom } from '../../server/dashboards/index.ts';
 import {
+  asOneOwner,
   consumerOf,
   type DocumentKind,
   type DocumentStore,
+  freeId,
   type Owners,
   type Ownership,
   restoredOwnership,
@@ -59,12 +67,13 @@ const nameOf = (stored: StoredDashboard): string =>
 export const dashboardKind: DocumentKind<StoredDashboard> = {
   space: 'dashboard',
   plural: 'dashboards',
-  since: '0.6',
   bytesMax: 512 * 1024,
   consumerLimits: { entries: 1_000, bytes: 4 * 1024 * 1024 },
   keyOf: ({ uid }) => uid,
+  localNameOf: ({ uid }) => uid,
   nameOf,
-  consumerOf,
+  ownershipOf: (stored) => stored,
+  since: ({ owners }) => (teamOf(owners) ? '0.7' : undefined),
 };
 
 /** Within Grafana's limit of 40 characters. */
@@ -105,6 +114,14 @@ export class StoredDashboards {
   /** This node's copy, which needs no quorum. */
   all(): StoredDashboard[] {
     return this.#store.all();
+  }
+
+  problems(): Problem[] {
+    const [first, ...others] = this.all().filter((stored) => this.#owners.isOrphaned(stored));
+    if (first === undefined) return [];
+    const more = others.length > 0 ? ` (${others.length + 1} dashboards are affected)` : '';
+    const message = `Dashboard "${first.title}" ${this.#owners.orphanProblem(first)}${more}`;
+    return [{ code: 'dashboard_owner_missing', severity: 'warning', message }];
   }
 
   /** Compares scopes once for each owner, since there may be thousands of dashboards. */
@@ -157,7 +174,9 @@ export class StoredDashboards {
     await this.#store.catchUp();
     const wanted = uidFrom(packed.uid) || derivedUid(packed.title.toLowerCase(), folder ?? '');
     // A version belongs to the dashboard with exactly that UID.
-    const uid = expected ? wanted : this.#uidFor(author, wanted, reserved);
+    const uid = expected
+      ? wanted
+      : this.#uidFor(asOneOwner(author), { uid: wanted, title: packed.title, folder }, reserved);
     const replaced = this.#store.get(uid);
     const ownership = this.#owners.afterSave(author, replaced);
     if (ownership === undefined || reserved.has(uid))
@@ -186,7 +205,7 @@ export class StoredDashboards {
       const isOtherTenant = stored.tenant !== undefined && stored.tenant !== author.tenant;
       const reason = isOtherTenant
         ? 'name its tenant with --tenant or X-Scope-OrgID'
-        : 'it belongs to an editor with wider rights';
+        : `it belongs to ${teamOf(stored.owners) ? 'another team' : 'an editor with wider rights'}`;
       throw new CodedError('forbidden', `cannot delete ${nameOf(stored)}: ${reason}`);
     }
     await this.#store.remove([stored], expected);
@@ -210,17 +229,35 @@ export class StoredDashboards {
    * Several teams load the same public dashboard, but `/d/UID` must mean one. So a UID that is taken gets a suffix,
    * which is the same each time that the author loads the file.
    */
-  #uidFor(author: RuleAuthor, wanted: string, reserved: ReadonlySet<string>): string {
-    const suffixed = derivedUid(wanted, ownerName(author));
+  #uidFor(
+    author: RuleAuthor,
+    { uid: wanted, title, folder }: { uid: string; title: string; folder: string | undefined },
+    reserved: ReadonlySet<string>,
+  ): string {
     const isTheirs = (uid: string): boolean => {
       const stored = this.#store.get(uid);
       // An admin who loads the same file as a team does not mean to replace the team's version.
       return (
-        stored !== undefined && this.#owners.isOpenTo(author, stored) && !stored.owners === !author.owners
+        stored !== undefined && this.#owners.isOpenTo(author, stored) && !(stored.owners && !author.owners)
       );
     };
-    if (reserved.has(wanted)) return suffixed;
-    if (isTheirs(wanted)) return wanted;
-    return this.#store.get(wanted) !== undefined || isTheirs(suffixed) ? suffixed : wanted;
+    const isTaken = (uid: string): boolean =>
+      reserved.has(uid) || (this.#store.get(uid) !== undefined && !isTheirs(uid));
+    const suffixed = derivedUid(
+      wanted,
+      freeId(ownerName(author), (name) => isTaken(derivedUid(wanted, name))),
+    );
+    if (!isTaken(wanted)) return !isTheirs(wanted) && isTheirs(suffixed) ? suffixed : wanted;
+    if (isTheirs(suffixed)) return suffixed;
+    // A colleague or a former owner has loaded it, under the suffix of their own name.
+    const earlier = this.all().find(
+      (one) =>
+        one.title === title &&
+        one.folder === (folder ?? one.folder) &&
+        one.uid.replace(/[\da-f]{8}$/, '') === suffixed.slice(0, -8) &&
+        !isTaken(one.uid) &&
+        author.owners?.some((owner) => this.#owners.belongsTo(owner, one)),
+    );
+    return earlier?.uid ?? suffixed;
   }
 }

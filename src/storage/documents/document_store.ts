@@ -9,6 +9,7 @@ import {
   spaceLimits,
 } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
+import { consumerOf, type Ownership } from './owners.ts';
 
 const deadlineMs = 5_000;
 
@@ -16,16 +17,17 @@ export interface DocumentKind<Stored> {
   readonly space: DocumentSpace;
   /** For messages, such as "rule groups". */
   readonly plural: string;
-  /** The cluster version that introduced the space. Absent if every member knows it. */
-  readonly since?: ClusterVersion;
+  /** The cluster version that the document needs. Undefined if every member understands it. */
+  since(stored: Stored): ClusterVersion | undefined;
   /** Of one document as stored. At most 512 KiB, so that it fits into a Raft message beside other entries. */
   readonly bytesMax: number;
   readonly consumerLimits: { readonly entries: number; readonly bytes: number };
   keyOf(stored: Stored): string;
   /** For messages, such as `dashboard "shop"`. */
   nameOf(stored: Stored): string;
-  /** Whose limits the document counts against. Undefined for unrestricted editors. */
-  consumerOf(stored: Stored): string | undefined;
+  /** Unique among the documents of one owner. */
+  localNameOf(stored: Stored): string;
+  ownershipOf(stored: Stored): Ownership;
 }
 
 interface Cluster {
@@ -37,14 +39,14 @@ const bytesOf = (entries: readonly KeyedEntry[]): number =>
   entries.reduce((sum, { key, payload }) => sum + key.length + payload.length, 0);
 
 export class DocumentStore<Stored extends object> {
-  readonly #kind: DocumentKind<Stored>;
+  readonly kind: DocumentKind<Stored>;
   readonly #cluster: Cluster;
   readonly #parsed = new WeakMap<KeyedEntry, Stored>();
   /** Proposed by this node, and counted against the limits already. */
   readonly #pending = new Set<KeyedEntry>();
 
   constructor(kind: DocumentKind<Stored>, cluster: Cluster) {
-    this.#kind = kind;
+    this.kind = kind;
     this.#cluster = cluster;
   }
 
@@ -60,12 +62,12 @@ export class DocumentStore<Stored extends object> {
 
   /** The stored document with the same key. */
   replacedBy(stored: Stored): Stored | undefined {
-    return this.get(this.#kind.keyOf(stored));
+    return this.get(this.kind.keyOf(stored));
   }
 
   /** The version of the stored document with the same key. Empty if there is none. */
   versionOf(stored: Stored): string {
-    return entryVersion(this.#entry(this.#kind.keyOf(stored)));
+    return entryVersion(this.#entry(this.kind.keyOf(stored)));
   }
 
   /** Resolves once this node has every acknowledged change. Rejects with CodedError `unavailable`. */
@@ -73,7 +75,7 @@ export class DocumentStore<Stored extends object> {
     if (await this.#cluster.raft.catchUp(deadlineMs)) return;
     throw new CodedError(
       'unavailable',
-      `the cluster has no quorum, so ${this.#kind.plural} cannot be read or changed`,
+      `the cluster has no quorum, so ${this.kind.plural} cannot be read or changed`,
     );
   }
 
@@ -81,22 +83,46 @@ export class DocumentStore<Stored extends object> {
    * Rejects with CodedError `bad_data` at a limit, `unavailable` during an upgrade, `precondition_failed` if the
    * document's version is not `expected`, or with ProposalError.
    */
-  async put(stored: Stored, expected?: string): Promise<void> {
-    const { space } = this.#kind;
-    const put = {
-      key: this.#kind.keyOf(stored),
-      payload: new TextEncoder().encode(JSON.stringify(stored)),
-      expiresAtMs: Number.MAX_SAFE_INTEGER,
-    };
-    const before = this.#entry(put.key);
-    // Clients send unchanged documents again and again.
-    if (before !== undefined && Buffer.compare(before.payload, put.payload) === 0) return;
-    if (expected !== undefined && entryVersion(before) !== expected) throw this.#conflict(stored);
-    this.#checkLimits(put);
-    this.#pending.add(put);
-    await this.#commit([{ space, put }], expected).finally(() => this.#pending.delete(put));
-    if (this.#entry(put.key) === before) throw this.#overLimit('the cluster', spaceLimits[space]);
-    if (expected !== undefined && this.versionOf(stored) !== entryVersion(put)) throw this.#conflict(stored);
+  put(stored: Stored, expected?: string): Promise<void> {
+    return this.putAll([stored], expected);
+  }
+
+  /** As `put`, in one command. With `expected`, which is the first one's version, the others follow in a second. */
+  async putAll(documents: readonly Stored[], expected?: string): Promise<void> {
+    const { space } = this.kind;
+    const changes = documents
+      .map((stored, at) => {
+        const put = {
+          key: this.kind.keyOf(stored),
+          payload: new TextEncoder().encode(JSON.stringify(stored)),
+          expiresAtMs: Number.MAX_SAFE_INTEGER,
+        };
+        return { stored, put, before: this.#entry(put.key), isChecked: at === 0 && expected !== undefined };
+      })
+      // Clients send unchanged documents again and again.
+      .filter(({ before, put }) => before === undefined || Buffer.compare(before.payload, put.payload) !== 0);
+    try {
+      for (const { stored, put, before, isChecked } of changes) {
+        if (isChecked && entryVersion(before) !== expected) throw this.#conflict(stored);
+        this.#checkVersion(stored);
+        this.#checkLimits(put);
+        this.#pending.add(put);
+      }
+      for (const [isChecked, part] of Map.groupBy(changes, (change) => change.isChecked)) {
+        await this.#commit(
+          part.map(({ put }) => ({ space, put })),
+          isChecked ? expected : undefined,
+        );
+        if (part.some(({ put, before }) => this.#entry(put.key) === before))
+          throw this.#overLimit('the cluster', spaceLimits[space]);
+        const lost = part.find(
+          ({ stored, put }) => isChecked && this.versionOf(stored) !== entryVersion(put),
+        );
+        if (lost !== undefined) throw this.#conflict(lost.stored);
+      }
+    } finally {
+      for (const { put } of changes) this.#pending.delete(put);
+    }
   }
 
   /** Adds a validated document of a backup, unless the cluster has one with its key. */
@@ -111,18 +137,18 @@ export class DocumentStore<Stored extends object> {
     const checked = expected === undefined ? undefined : documents[0];
     if (checked && this.versionOf(checked) !== expected) throw this.#conflict(checked);
     await this.#commit(
-      documents.map((stored) => ({ space: this.#kind.space, remove: this.#kind.keyOf(stored) })),
+      documents.map((stored) => ({ space: this.kind.space, remove: this.kind.keyOf(stored) })),
       expected,
     );
     if (checked && this.versionOf(checked) !== '') throw this.#conflict(checked);
   }
 
   #entry(key: string): KeyedEntry | undefined {
-    return this.#cluster.raft.keyed(this.#kind.space).get(key);
+    return this.#cluster.raft.keyed(this.kind.space).get(key);
   }
 
   #entries(): KeyedEntry[] {
-    return [...this.#cluster.raft.keyed(this.#kind.space).entries()];
+    return [...this.#cluster.raft.keyed(this.kind.space).entries()];
   }
 
   #read(entry: KeyedEntry): Stored {
@@ -131,16 +157,25 @@ export class DocumentStore<Stored extends object> {
     return stored;
   }
 
+  #checkVersion(stored: Stored): void {
+    const since = this.kind.since(stored);
+    if (since !== undefined && !this.#cluster.members.hasVersion(since))
+      throw new CodedError(
+        'unavailable',
+        `${this.kind.nameOf(stored)} can be stored for this owner once the cluster has version ${since}; finish the upgrade first`,
+      );
+  }
+
   #checkLimits(put: KeyedEntry): void {
-    const { bytesMax, consumerLimits, consumerOf, nameOf } = this.#kind;
+    const { bytesMax, consumerLimits, ownershipOf, nameOf } = this.kind;
     if (put.payload.length > bytesMax)
       throw new CodedError(
         'bad_data',
         `${nameOf(this.#read(put))} takes ${put.payload.length} bytes, and the limit is ${bytesMax}; make it smaller`,
       );
-    const consumer = consumerOf(this.#read(put));
+    const consumer = consumerOf(ownershipOf(this.#read(put)));
     const held = [...this.#entries(), ...this.#pending].filter(
-      (entry) => consumerOf(this.#read(entry)) === consumer,
+      (entry) => consumerOf(ownershipOf(this.#read(entry))) === consumer,
     );
     const after = [...new Map([...held, put].map((entry) => [entry.key, entry])).values()];
     // Concurrent requests on several nodes can exceed the limit together. Their documents must stay editable.
@@ -150,7 +185,7 @@ export class DocumentStore<Stored extends object> {
   }
 
   #overLimit(whose: string, { entries, bytes = 0 }: { entries: number; bytes?: number }): CodedError {
-    const { plural } = this.#kind;
+    const { plural } = this.kind;
     const limit = `${entries} ${plural.split(' ').at(-1)} or ${bytes / 2 ** 20} MiB`;
     return new CodedError(
       'bad_data',
@@ -161,18 +196,11 @@ export class DocumentStore<Stored extends object> {
   #conflict(stored: Stored): CodedError {
     return new CodedError(
       'precondition_failed',
-      `${this.#kind.nameOf(stored)} was changed by another request; repeat your change on its current version`,
+      `${this.kind.nameOf(stored)} was changed by another request; repeat your change on its current version`,
     );
   }
 
   async #commit(updates: readonly EntryUpdate[], expected: string | undefined): Promise<void> {
-    const { since, plural } = this.#kind;
-    // A node of an earlier release stops at a space that it does not know.
-    if (since !== undefined && !this.#cluster.members.hasVersion(since))
-      throw new CodedError(
-        'unavailable',
-        `${plural} can be stored once the cluster has version ${since}; finish the upgrade first`,
-      );
     const [update] = updates;
     await this.#cluster.raft.propose(
       update !== undefined && expected !== undefined

@@ -1,2 +1,12 @@
 export { type DocumentKind, DocumentStore } from './document_store.ts';
-export { consumerOf, entryName, Owners, type Ownership, restoredOwnership } from './owners.ts';
+export { Inventory, type OwnerSummary } from './inventory.ts';
+export {
+  asOneOwner,
+  consumerOf,
+  entryName,
+  freeId,
+  Owners,
+  type Ownership,
+  ownerIdOf,
+  restoredOwnership,
+} from './owners.ts';

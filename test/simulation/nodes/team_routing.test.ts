@@ -66,6 +66,7 @@ test('editors with equal selectors share a configuration, which others cannot to
       await teamEditor.save({ team }, files('c'));
       assert.deepEqual(await teamEditor.list({}), [
         { id: 'group:shop', selectors: '{team="shop"}', isStored: true },
+        { id: 'cluster:all', selectors: '{}', isStored: false },
       ]);
     }),
   ));
@@ -100,3 +101,11 @@ test('an editor who fills the notification log or history through many receivers
       );
     }
   }));
+
+test('receivers that the previous release would ignore are refused until the upgrade is final', () =>
+  RulesScene.run({ flags: { ...flags, 'cluster.hold-version': 'true' } }, (scene) =>
+    assert.rejects(
+      scene.node.use(({ teamEditor }) => teamEditor.save({ team: 'cluster:all' }, files('a'))),
+      /once the cluster has version 0.7/,
+    ),
+  ));

@@ -96,6 +96,17 @@ export function post<T>(
 export const tenantHeaders = (tenant?: string): Record<string, string> =>
   tenant ? { 'x-scope-orgid': tenant } : {};
 
+/** Whose rules or dashboards a request means. Without a team, the user's own. */
+export interface Owner {
+  tenant?: string;
+  team?: string;
+}
+
+export const ownerHeaders = ({ tenant, team }: Owner): Record<string, string> => ({
+  ...tenantHeaders(tenant),
+  ...(team && { 'x-torchring-team': team }),
+});
+
 /** A request that may take as long as a query. */
 export function postAs<T>(tenant: string | undefined, endpoint: string, params: Params, signal: AbortSignal) {
   const init = { method: 'POST', body: encodeParams(params), headers: tenantHeaders(tenant), signal };

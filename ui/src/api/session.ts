@@ -10,6 +10,8 @@ export interface Session {
   roles: Role[];
   /** The selectors and tenants that limit what the user sees; empty if nothing does. */
   restrictions: string[];
+  /** The named teams that the user may edit for. */
+  teams?: string[];
   /** The policy has a tenant label. */
   hasTenants?: boolean;
   hasPasswords?: boolean;

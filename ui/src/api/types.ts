@@ -89,6 +89,7 @@ export interface RuleGroup {
   file: string;
   source?: 'file' | 'operator' | 'api';
   tenant?: string;
+  team?: string;
   /** The selectors of the group's owners, which limit what it reads. */
   selectors?: string;
   sourceTenants?: string[];

@@ -21,7 +21,7 @@ import {
   ruleFileChecks,
   validateNotificationTemplate,
 } from '../../../node/index.ts';
-import { loadAccess } from '../../../server/access/index.ts';
+import { loadAccess, overlapWarnings } from '../../../server/access/index.ts';
 import { loadWebConfig } from '../../../server/web/index.ts';
 import { parsePolicy } from '../../../storage/policy/index.ts';
 import type { CliOutput } from '../../command.ts';
@@ -98,8 +98,10 @@ const checks: Readonly<Record<CheckKind, Check>> = {
   rules: checkRules,
   alertmanager: checkAlertmanager,
   access: async (file) => {
-    const { users } = await loadAccess(file, diskFiles.readText);
-    return { lines: [`SUCCESS: ${users.length} users found`] };
+    const access = await loadAccess(file, diskFiles.readText);
+    return {
+      lines: [...overlapWarnings(access).map(warningLine), `SUCCESS: ${access.users.length} users found`],
+    };
   },
   policy: async (file) => {
     parsePolicy(await diskFiles.readText(file), file);

@@ -69,10 +69,9 @@ export function register(program: Command, cli: Cli): void {
 }
 
 function addSubcommand(parent: Command, name: string, description: string): Command {
-  return addNodeCommand(parent, name, description).option(
-    '--tenant <name>',
-    'The tenant that the groups belong to.',
-  );
+  return addNodeCommand(parent, name, description)
+    .option('--tenant <name>', 'The tenant that the groups belong to.')
+    .option('--team <name>', 'The team of the access file; default: your own.');
 }
 
 function registerStored(parent: Command, cli: Cli): void {

@@ -11,7 +11,7 @@ import { errorText } from '../../../lib/base/index.ts';
 import { ruleFileChecks } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import type { CliOutput } from '../../command.ts';
-import { type RuleFile, replayRequest, tenantHeader } from './requests.ts';
+import { ownerHeaders, type RuleFile, replayRequest } from './requests.ts';
 
 const deadlineMs = 30_000;
 /** The node decides which of these it allows. */
@@ -38,7 +38,7 @@ export async function loadRules(
       const { status, body } = await client.exchange({
         method: 'POST',
         path: `/prometheus/config/v1/rules/${encodeURIComponent(namespace)}`,
-        headers: { 'content-type': 'application/yaml', ...tenantHeader(tenant) },
+        headers: { 'content-type': 'application/yaml', ...ownerHeaders({ ...file, tenant }) },
         // A cluster without tenants ignores the header, but refuses the field.
         body: JSON.stringify({ ...groupDocument(group), tenant }),
         deadlineMs,

@@ -1,10 +1,15 @@
 /** The requests of the `torchring rules` commands. */
 import type { NodeRequest } from '../../client/api_client.ts';
 
-export interface RuleFile {
+/** Whose documents a command means. */
+export interface Owner {
+  readonly tenant?: string | undefined;
+  readonly team?: string | undefined;
+}
+
+export interface RuleFile extends Owner {
   readonly path: string;
   readonly text: string;
-  readonly tenant?: string | undefined;
   readonly namespace?: string | undefined;
 }
 
@@ -14,8 +19,10 @@ export interface ReplayedFile extends RuleFile {
   readonly until: number;
 }
 
-export const tenantHeader = (tenant: string | undefined): Record<string, string> =>
-  tenant === undefined ? {} : { 'x-scope-orgid': tenant };
+export const ownerHeaders = ({ tenant, team }: Owner): Record<string, string> => ({
+  ...(tenant !== undefined && { 'x-scope-orgid': tenant }),
+  ...(team !== undefined && { 'x-torchring-team': team }),
+});
 
 export function replayRequest(
   task: 'preview' | 'backfill',
@@ -30,6 +37,6 @@ export function replayRequest(
     end: new Date(file.until).toISOString(),
     rule: String(rule ?? ''),
   });
-  const headers = { 'content-type': 'application/x-www-form-urlencoded', ...tenantHeader(file.tenant) };
+  const headers = { 'content-type': 'application/x-www-form-urlencoded', ...ownerHeaders(file) };
   return { method: 'POST', path: `/api/v1/rules/${task}`, headers, body: Buffer.from(String(form)) };
 }

@@ -3,13 +3,13 @@ import { counted } from '../../../bulk/migrate/index.ts';
 import type { ApiClient, NodeRequest } from '../../client/api_client.ts';
 import type { CliOutput } from '../../command.ts';
 import { table } from '../cluster/report.ts';
-import { tenantHeader } from './requests.ts';
+import { type Owner, ownerHeaders } from './requests.ts';
 
 const deadlineMs = 30_000;
-const listedOnly = 'Groups of rule files and operator resources are not managed by the rules API';
+const listedOnly =
+  'An admin needs --team for the groups of a named team. Groups of rule files and operator resources are not managed by the rules API';
 
-export interface Selection {
-  readonly tenant?: string | undefined;
+export interface Selection extends Owner {
   readonly namespace?: string | undefined;
   readonly group?: string | undefined;
 }
@@ -38,7 +38,7 @@ async function call(
   selection: Selection,
   { method = 'GET', headers, ...rest }: Partial<Pick<NodeRequest, 'method' | 'headers' | 'body'>> = {},
 ): Promise<string> {
-  const { tenant, namespace, group } = selection;
+  const { namespace, group } = selection;
   const names = [namespace, method === 'POST' ? undefined : group].filter((name) => name !== undefined);
   // In a URL these would name the parent, and so all of its groups.
   const relative = names.find((name) => /^\.{0,2}$/.test(name));
@@ -47,7 +47,7 @@ async function call(
     ...rest,
     method,
     path: ['/prometheus/config/v1/rules', ...names.map(encodeURIComponent)].join('/'),
-    headers: { ...headers, ...tenantHeader(tenant) },
+    headers: { ...headers, ...ownerHeaders(selection) },
     deadlineMs,
   });
   if (status === 200 || status === 202) return String(body);

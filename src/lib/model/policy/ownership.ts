@@ -8,14 +8,27 @@ export function tenantProblem(name: string): string | undefined {
 
 /** Names an entry of the access file. */
 export interface AccessEntry {
-  readonly kind: 'user' | 'group';
+  readonly kind: 'user' | 'group' | 'team';
   readonly name: string;
 }
 
-/** An entry that has selectors. */
+/** An entry that has selectors. A team that has only tenants has one empty selector. */
 export interface RuleOwner extends AccessEntry {
   readonly selectors: SeriesScope;
 }
+
+/** A team, or an editor with selectors of their own, in the present access file. */
+export interface ListedOwner extends RuleOwner {
+  /** Absent: all. */
+  readonly tenants?: readonly string[] | undefined;
+  readonly hasEditor: boolean;
+  /** The teams into whose scope its rules may write. */
+  readonly mayWriteTo?: readonly string[] | undefined;
+}
+
+/** The name of the team, if that is the only owner. */
+export const teamOf = (owners: readonly RuleOwner[] | undefined): string | undefined =>
+  owners?.length === 1 && owners[0]?.kind === 'team' ? owners[0].name : undefined;
 
 /** The caller of the rules API or of a preview. */
 export interface RuleAuthor {

@@ -41,3 +41,28 @@ export function isWithinScope(matchers: readonly Matcher[], scope: SeriesScope):
 /** Whether every series of `inner` is in `outer`. It errs on the side of false, like `isWithinScope`. */
 export const isSubscope = (inner: SeriesScope, outer: SeriesScope): boolean =>
   compileScope(inner).every((matchers) => isWithinScope(matchers, outer));
+
+export const isSameScope = (a: SeriesScope, b: SeriesScope): boolean => isSubscope(a, b) && isSubscope(b, a);
+
+/** A selector of another scope that a series can match without leaving its own. */
+export interface Overlap {
+  readonly selector: readonly Matcher[];
+  /** Its matchers that follow from none of the own selectors. Never empty. */
+  readonly foreign: readonly Matcher[];
+}
+
+/** Where `own` can reach into `other` by setting labels. It errs on the side of an overlap. */
+export function overlapsOf(own: SeriesScope, other: SeriesScope): Overlap[] {
+  const selectors = compileScope(own);
+  const excludes = (a: Matcher, b: Matcher): boolean =>
+    a.name === b.name && a.setMatches?.some((value) => b.matches(value)) === false;
+  const areDisjoint = (one: readonly Matcher[], another: readonly Matcher[]): boolean =>
+    one.some((a) => another.some((b) => excludes(a, b) || excludes(b, a)));
+  return compileScope(other)
+    .filter((selector) => !selectors.every((one) => areDisjoint(one, selector)))
+    .map((selector) => ({
+      selector,
+      foreign: selector.filter((matcher) => !selectors.some((one) => isWithinScope(one, [[matcher]]))),
+    }))
+    .filter(({ foreign }) => foreign.length > 0);
+}

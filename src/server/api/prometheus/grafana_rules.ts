@@ -37,6 +37,8 @@ interface RunningGroup {
   readonly file: string;
   readonly source?: 'operator' | 'api';
   readonly tenant?: string;
+  readonly team?: string;
+  readonly qualifier?: string;
   readonly interval: number;
   readonly rules: readonly {
     readonly type: 'alerting' | 'recording';
@@ -112,7 +114,7 @@ export class GrafanaRules {
 
   /** The other groups and rules that /api/v1/rules shows to this caller. */
   async #readOnly({ namespace, group }: RulePath, own: readonly Listed[]): Promise<RunningGroup[]> {
-    const { scope, consumer, author: { tenant } = {} } = this.#permit;
+    const { scope, consumer, author: { tenant, owners = [] } = {} } = this.#permit;
     const filter = {
       files: namespace === undefined ? [] : [namespace],
       ruleGroups: group === undefined ? [] : [group],
@@ -129,9 +131,11 @@ export class GrafanaRules {
     const [listed, stored] = [keysOf(own), keysOf(await this.#own({ namespace, group }, { tenant }))];
     return groups.filter((one) => {
       const key = keyOf(one.file, one.name);
+      const isGone = one.qualifier
+        ? owners.some(({ kind, name }) => kind === 'team' && name === one.team)
+        : !stored.has(key);
       // A deleted group keeps running for a moment, and must not be listed.
-      if (listed.has(key) || (one.source === 'api' && one.tenant === tenant && !stored.has(key)))
-        return false;
+      if (listed.has(key) || (one.source === 'api' && one.tenant === tenant && isGone)) return false;
       listed.add(key);
       return true;
     });
@@ -145,7 +149,7 @@ function refuse(group: RunningGroup | undefined): void {
   const reason = {
     file: `comes from the rule file ${group.file}; edit that file and reload`,
     operator: `comes from the Kubernetes object ${group.file}; edit that object`,
-    api: 'belongs to another tenant or to an editor with other selectors',
+    api: 'belongs to another tenant or team, or to an editor with other selectors',
   }[group.source ?? 'file'];
   throw new CodedError('forbidden', `group "${group.name}" is read-only here, because it ${reason}`);
 }

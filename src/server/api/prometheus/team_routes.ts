@@ -63,10 +63,11 @@ function filesOf(request: FastifyRequest): Files {
   }
 }
 
-const callerOf = (request: FastifyRequest): Caller => ({
-  ...authorOf(request),
-  team: Params.of(request).text('team'),
-});
+/** Access control has applied a team's name to the author already. An ID has a colon. */
+function callerOf(request: FastifyRequest): Caller {
+  const team = Params.of(request).text('team');
+  return { ...authorOf(request), team: team?.includes(':') ? team : undefined };
+}
 
 /** A hook for Prometheus' routes. mimirtool reads its configuration where they list alerts. */
 export async function redirectMimirtool(request: FastifyRequest, reply: FastifyReply): Promise<unknown> {

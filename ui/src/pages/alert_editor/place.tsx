@@ -7,6 +7,7 @@ import { useSession } from '../../api/session.ts';
 import type { RuleGroup } from '../../api/types.ts';
 import { CommitInput } from '../../components/controls.tsx';
 import { Notice } from '../../components/feedback.tsx';
+import { TeamSelect } from '../../components/team_select.tsx';
 import { useParam } from '../../lib/url_state.ts';
 import { groupIn, type Place, storedGroups } from './requests.ts';
 
@@ -15,16 +16,18 @@ export function useNewPlace(enabled: boolean) {
   const defaults = { Namespace: useSession().user ?? 'default', Group: 'alerts' };
   const [typed, setTyped] = useState(defaults);
   const tenant = useParam('tenant')[0] || undefined;
+  const [chosen, setTeam] = useParam('team');
+  const team = chosen || undefined;
   const stored = useQuery({
-    queryKey: ['stored groups', tenant],
-    queryFn: () => storedGroups(tenant),
+    queryKey: ['stored groups', tenant, team],
+    queryFn: () => storedGroups({ tenant, team }),
     enabled,
   }).data;
   const namespace = typed.Namespace.trim() || defaults.Namespace;
   const name = typed.Group.trim() || defaults.Group;
   const place = useMemo(
-    () => ({ namespace, tenant, group: groupIn(stored, namespace, name) }),
-    [stored, namespace, name, tenant],
+    () => ({ namespace, tenant, team, group: groupIn(stored, namespace, name) }),
+    [stored, namespace, name, tenant, team],
   );
   const known = {
     Namespace: [...(stored?.keys() ?? [])],
@@ -49,6 +52,7 @@ export function useNewPlace(enabled: boolean) {
     place,
     fields: (
       <Group gap="xs" grow>
+        <TeamSelect value={team} onChange={setTeam} />
         {fields}
       </Group>
     ),
@@ -70,14 +74,14 @@ export function TenantField() {
   );
 }
 
-export function RestrictionNotice({ place: { namespace, group, tenant } }: { place: Place }) {
+export function RestrictionNotice({ place: { namespace, group, tenant, team } }: { place: Place }) {
   const { data } = useApi<{ groups: RuleGroup[] }>('rules', {
     exclude_alerts: 'true',
     'rule_group[]': group.name,
   });
   const { restrictions } = useSession();
   const selectors = data?.data.groups.find(
-    (one) => one.file === namespace && one.tenant === tenant,
+    (one) => one.file === namespace && one.tenant === tenant && one.team === team,
   )?.selectors;
   if (!selectors || String(restrictions) === selectors) return null;
   return (

@@ -1,7 +1,16 @@
 /** The editor's requests to the rules API and the preview. */
 
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { get, postAs, postJson, request, requestWithHeaders, tenantHeaders } from '../../api/client.ts';
+import {
+  encodeParams,
+  get,
+  type Owner,
+  ownerHeaders,
+  postAs,
+  postJson,
+  request,
+  requestWithHeaders,
+} from '../../api/client.ts';
 import type { RuleGroup } from '../../api/types.ts';
 import {
   type GroupConfig,
@@ -14,10 +23,9 @@ import {
 import type { Preview } from './preview.ts';
 
 /** Where a rule is, or will be, stored. */
-export interface Place {
+export interface Place extends Owner {
   namespace: string;
   group: GroupConfig;
-  tenant?: string;
 }
 
 export interface Original extends Place {
@@ -33,11 +41,11 @@ export interface Scope {
 }
 
 const rulesPath = 'prometheus/config/v1/rules';
-const headersFor = (tenant?: string) => ({ ...tenantHeaders(tenant), accept: 'application/json' });
+const headersFor = (owner: Owner) => ({ ...ownerHeaders(owner), accept: 'application/json' });
 
 /** By namespace. */
-export async function storedGroups(tenant?: string): Promise<Map<string, GroupConfig[]>> {
-  const headers = headersFor(tenant);
+export async function storedGroups(owner: Owner): Promise<Map<string, GroupConfig[]>> {
+  const headers = headersFor(owner);
   return new Map(Object.entries(await request<Record<string, GroupConfig[]>>(rulesPath, { headers })));
 }
 
@@ -49,22 +57,23 @@ export const groupIn = (
 
 /** The rule that an edit link names. Several rules of a group may share a name, so `nth` counts among those. */
 export async function loadOriginal(
-  { file = '', group: name = '', rule: ruleName, nth, tenant }: Record<string, string | undefined>,
+  { file = '', group: name = '', rule: ruleName, nth, tenant, team }: Record<string, string | undefined>,
   maySave: boolean,
 ): Promise<Original> {
   const { data } = await get<{ groups: RuleGroup[] }>('rules', {
     exclude_alerts: 'true',
     'rule_group[]': name,
   });
-  const running = data.groups.find((one) => one.file === file && one.tenant === tenant);
+  const namesakes = data.groups.filter((one) => one.file === file && one.tenant === tenant);
+  const running = namesakes.find((one) => one.team === team) ?? namesakes.find((one) => !(team && one.team));
   const source = running?.source ?? 'file';
   const group =
     source === 'api' && maySave
-      ? groupIn(await storedGroups(tenant), file, name)
+      ? groupIn(await storedGroups({ tenant, team }), file, name)
       : running && groupConfigOf(running);
   const rule = group?.rules.filter((one) => nameOf(one) === ruleName)[Number(nth ?? 0)];
   if (!group || !rule) throw new Error(`The group ${name} in ${file} has no rule ${ruleName}.`);
-  return { namespace: file, group, tenant, source, rule };
+  return { namespace: file, group, tenant, team, source, rule };
 }
 
 /**
@@ -72,19 +81,19 @@ export async function loadOriginal(
  * since that read.
  */
 async function changeGroup(
-  { namespace, group: { name }, tenant }: Place,
+  { namespace, group: { name }, ...owner }: Place,
   rule?: RuleConfig,
   original?: RuleConfig,
 ) {
   const path = `${rulesPath}/${encodeURIComponent(namespace)}`;
   const groupPath = `${path}/${encodeURIComponent(name)}`;
-  const exists = (await storedGroups(tenant)).get(namespace)?.some((group) => group.name === name);
+  const exists = (await storedGroups(owner)).get(namespace)?.some((group) => group.name === name);
   const current = exists
-    ? await requestWithHeaders<GroupConfig>(groupPath, { headers: headersFor(tenant) })
+    ? await requestWithHeaders<GroupConfig>(groupPath, { headers: headersFor(owner) })
     : undefined;
   const version = current?.headers.get('etag');
   const headers = {
-    ...headersFor(tenant),
+    ...headersFor(owner),
     ...(current ? version && { 'if-match': version } : { 'if-none-match': '*' }),
   };
   const group = withRule(current?.body ?? { name, rules: [] }, rule, original);
@@ -102,7 +111,7 @@ export async function saveRule(place: Place, rule: RuleConfig, original?: RuleCo
 export const deleteRule = (original: Original) => changeGroup(original, undefined, original.rule);
 
 export function usePreview(
-  { namespace, group }: Place,
+  { namespace, group, team }: Place,
   rule: RuleConfig | undefined,
   { start, end, tenant }: Scope,
 ) {
@@ -110,9 +119,14 @@ export function usePreview(
     groups: [{ ...group, rules: rule && [...recordingRulesFor(rule.expr, group), rule] }],
   });
   return useQuery({
-    queryKey: ['rule preview', rules, namespace, start, end, tenant],
+    queryKey: ['rule preview', rules, namespace, start, end, tenant, team],
     queryFn: ({ signal }) =>
-      postAs<Preview>(tenant, 'rules/preview', { rules, namespace, start, end }, signal),
+      postAs<Preview>(
+        tenant,
+        `rules/preview?${encodeParams({ team })}`,
+        { rules, namespace, start, end },
+        signal,
+      ),
     enabled: rule !== undefined,
     placeholderData: rule && keepPreviousData,
     staleTime: Infinity,

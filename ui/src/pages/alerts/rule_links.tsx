@@ -38,6 +38,7 @@ export function EditButton({ rule, group }: { rule: Rule; group: RuleGroup }) {
     group: group.name,
     rule: rule.name,
     nth,
+    ...(group.team && { team: group.team }),
     ...(group.tenant && { tenant: group.tenant }),
   };
   return (

@@ -74,10 +74,11 @@ export function RulesPage() {
       <ShowMore items={[...shown]} first={20}>
         {([group, entries]) => (
           <Card
-            key={`${group.file};${group.name};${group.tenant}`}
+            key={`${group.file};${group.name};${group.tenant};${group.team}`}
             title={
               <>
                 {group.name} <span className="chip muted">{group.file}</span>
+                {group.team && <LabelChips labels={{ team: group.team }} />}
                 {group.tenant && <LabelChips labels={{ tenant: group.tenant }} />}
               </>
             }

@@ -1,9 +1,10 @@
 import { Group, TextInput } from '@mantine/core';
 import { useSession } from '../../api/session.ts';
+import { TeamSelect } from '../../components/team_select.tsx';
 import { useCatalog } from './catalog.ts';
 import type { Place } from './stored.ts';
 
-/** Chooses the folder of a dashboard, and the tenant of a new one. */
+/** Chooses the folder of a dashboard, and the team and tenant of a new one. */
 export function PlaceFields({
   place,
   isNew,
@@ -31,6 +32,7 @@ export function PlaceFields({
           ))}
         </datalist>
       </div>
+      {isNew && <TeamSelect value={place.team} onChange={(team) => onChange({ ...place, team })} />}
       {hasTenants && isNew && (
         <TextInput
           label="Tenant"

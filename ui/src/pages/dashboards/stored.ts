@@ -5,6 +5,8 @@ import type { Fields } from '../../../../src/server/dashboards/index.ts';
 import {
   type Envelope,
   encodeParams,
+  type Owner,
+  ownerHeaders,
   postJson,
   request,
   requestWithHeaders,
@@ -45,10 +47,9 @@ export function useSaveObstacle(): string {
   return isEditor ? '' : 'Saving needs the role editor.';
 }
 
-export interface Place {
+export interface Place extends Owner {
   /** Absent: that of the dashboard that is replaced. */
   folder?: string;
-  tenant?: string;
 }
 
 export const onlyIfNew = { 'if-none-match': '*' };
@@ -62,10 +63,11 @@ export function useSaveDashboard() {
       json,
       folder,
       tenant,
+      team,
       conditions,
     }: Place & { json: Fields; conditions: Record<string, string> }) =>
       postJson<Envelope<{ uid: string }>>(`api/v1/dashboards?${encodeParams({ folder })}`, json, {
-        ...tenantHeaders(tenant),
+        ...ownerHeaders({ tenant, team }),
         ...conditions,
       }),
     onSuccess: ({ data }) => {
