@@ -16,6 +16,7 @@ const allCommands: Commands = {
   check: () => import('./commands/check/command.ts'),
   test: () => import('./commands/test_rules.ts'),
   rules: () => import('./commands/rules/command.ts'),
+  slos: () => import('./commands/slos.ts'),
   alertmanager: () => import('./commands/alertmanager.ts'),
   dashboards: () => import('./commands/dashboards.ts'),
   query: () => import('./commands/query/command.ts'),

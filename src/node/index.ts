@@ -1,3 +1,4 @@
+export type { ListedSlo } from './backends/slo_list.ts';
 export {
   directoryOf,
   findRuleFiles,

@@ -101,6 +101,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/tools/drill': ['src/server/api', 'src/lib/http', 'src/formats/remote'],
   'src/tools/compare': ['src/server/dashboards', 'src/lib/http', 'src/lib/promql', 'src/alerts/rules'],
   'src/services/kubernetes': [
+    'src/alerts/rules',
     'src/cluster',
     'src/collect/discovery',
     'src/collect/scrape',

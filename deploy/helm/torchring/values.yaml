@@ -115,7 +115,7 @@ operatorResources:
   namespaces: []
   # Grants `get` on Secrets and ConfigMaps, for objects that refer to them.
   readSecrets: true
-  # ScrapeConfig, AlertmanagerConfig or both.
+  # Any of ScrapeConfig, AlertmanagerConfig and PrometheusServiceLevel.
   extraKinds: []
   # Objects in these namespaces may name the service account's token and CA, as kube-prometheus' do.
   serviceAccountNamespaces: []

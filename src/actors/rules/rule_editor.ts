@@ -1,11 +1,14 @@
 /** The operations of the rules API: validates groups, decides who owns them, and stores them. */
+import { isDeepStrictEqual } from 'node:util';
 import {
   checkConfinement,
   checkForeignWrites,
   type GroupDefinition,
   groupDocument,
+  parseNamespaces,
   parseRuleGroup,
   type RuleFileChecks,
+  sloGroupNames,
 } from '../../alerts/rules/index.ts';
 import { ownershipOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
@@ -56,6 +59,21 @@ function changeOf(before: GroupDefinition | undefined, after: GroupDefinition): 
   return { group: after.name, deleted, onlyDeletes: deleted.length > 0 && isRestUnchanged };
 }
 
+/** `prod/slo.yml` and `staging/slo.yml` get the same namespace by default. */
+function relabelWarning(
+  before: StoredGroup | undefined,
+  { namespace, group }: StoredGroup,
+): string | undefined {
+  const labels = group.rules[0]?.labels ?? {};
+  const changed = Object.entries(before?.group.rules[0]?.labels ?? {}).find(
+    ([name, value]) => (labels[name] ?? value) !== value,
+  );
+  return (
+    changed &&
+    `SLO "${labels['sloth_id']}" replaced one with the label ${changed.join('=')} in namespace "${namespace}"; to keep both, load each into its own namespace`
+  );
+}
+
 interface Path {
   readonly namespace?: string | undefined;
   readonly group?: string | undefined;
@@ -95,9 +113,73 @@ export class RuleEditor {
     const group = this.#parse(namespace, text, this.#validator(author, namespace));
     const savedBy = group.sourceTenants && author.entries;
     const stored = { ...this.#owned(author, namespace, group), savedBy };
-    const change = changeOf(this.#store.replacedBy(stored)?.group, group);
-    await this.#store.put(stored, expected);
-    return change;
+    const before = this.#store.replacedBy(stored);
+    // A tool that writes back what it has read does not separate an SLO from its source.
+    const isSame = before && isDeepStrictEqual(groupDocument(before.group), groupDocument(group));
+    await this.#store.put({ ...stored, slo: isSame ? before.slo : undefined }, expected);
+    return changeOf(before?.group, group);
+  }
+
+  /** Creates or replaces the SLOs of a Sloth file, if all are valid. Rejects as `save`. */
+  async saveSlos(
+    author: RuleAuthor,
+    namespace: string,
+    text: string,
+    expected?: string,
+  ): Promise<{ ids: string[]; warnings: string[] }> {
+    await this.#store.catchUp();
+    const { tenantLabel } = this.#owners;
+    const documents = this.#decode(namespace, this.#validator(author, namespace), (checks) =>
+      parseNamespaces(text, namespace, {
+        ...checks,
+        enforcedLabels: author.tenant && tenantLabel ? [tenantLabel] : [],
+      }),
+    );
+    const slos = documents.flatMap((document) => document.slos ?? []);
+    const ids = slos.map(({ id }) => id);
+    if (ids.length === 0 || documents.some((document) => document.groups.length > 0 && !document.slos))
+      throw new CodedError('bad_data', 'the body must be a Sloth file or a PrometheusServiceLevel');
+    if (new Set(ids).size < ids.length)
+      throw new CodedError('bad_data', 'SLOs of the same name need different namespaces');
+    if (expected !== undefined && ids.length > 1)
+      throw new CodedError('bad_data', 'If-Match and If-None-Match apply to one SLO, not to several');
+    const groups = slos.flatMap((slo) =>
+      slo.groups.map((group) => ({ ...this.#owned(author, namespace, group), slo: slo.source })),
+    );
+    const warnings = groups.flatMap((stored) => relabelWarning(this.#store.replacedBy(stored), stored) ?? []);
+    // One command for each SLO, so that it fits into a Raft message.
+    for (const pair of Map.groupBy(groups, ({ slo }) => slo).values())
+      await this.#store.putAll(pair, expected);
+    return { ids, warnings: [...new Set(warnings)] };
+  }
+
+  /** Rejects with CodedError `not_found` also if the groups no longer follow from one source. */
+  async getSlo(
+    author: RuleAuthor,
+    namespace: string,
+    id: string,
+  ): Promise<{ source: object; version: string }> {
+    const [burn, budget] = await this.#sloGroups(author, namespace, id);
+    if (burn?.slo !== undefined && isDeepStrictEqual(burn.slo, budget?.slo))
+      return { source: burn.slo, version: this.#store.versionOf(burn) };
+    throw new CodedError(
+      'not_found',
+      `SLO "${id}" has no source, because its groups were saved or changed as rules; load its file again`,
+    );
+  }
+
+  async deleteSlo(author: RuleAuthor, namespace: string, id: string, expected?: string): Promise<void> {
+    await this.#store.remove(await this.#sloGroups(asOneOwner(author), namespace, id), expected);
+  }
+
+  async #sloGroups(author: RuleAuthor, namespace: string, id: string): Promise<StoredGroup[]> {
+    await this.#store.catchUp();
+    const groups = sloGroupNames(id).flatMap((group) => this.#find(author, { namespace, group }));
+    if (groups.length > 0) return groups;
+    throw new CodedError(
+      'not_found',
+      `namespace "${namespace}" has no stored SLO "${id}"; "torchring slos list" shows the namespace, team and tenant to name`,
+    );
   }
 
   #validator(author: RuleAuthor, namespace: string): typeof checkLimits {
@@ -128,21 +210,25 @@ export class RuleEditor {
 
   /** Adds a group of a backup, unless the cluster has one of that name. */
   async restore(item: object): Promise<'added' | 'present'> {
-    const { namespace, owners, savedBy, tenantLabel, qualifier, group: given } = item as StoredGroup;
+    const { namespace, owners, savedBy, tenantLabel, qualifier, slo, group: given } = item as StoredGroup;
     const { tenant } = given;
     const group = { ...this.#parse(namespace, JSON.stringify(groupDocument(given)), checkLimits), tenant };
     restoredOwnership({ tenant, tenantLabel, owners });
     if (savedBy?.some(({ name }) => !name) || !/^[\w.~-]+$/.test(qualifier ?? '-'))
       throw new CodedError('bad_data', 'its restrictions are invalid');
-    return this.#store.restore({ namespace, group, tenantLabel, owners, qualifier, savedBy });
+    return this.#store.restore({ namespace, group, tenantLabel, owners, qualifier, savedBy, slo });
+  }
+
+  #decode<T>(namespace: string, validateGroup: typeof checkLimits, parse: (checks: RuleFileChecks) => T): T {
+    const problem = nameProblem('namespace', namespace);
+    if (problem !== undefined) throw new CodedError('bad_data', problem);
+    return AnchoredRegex.withBudget(repetitionsMax, () =>
+      parse({ ...this.#checks, charactersMax, validateGroup }),
+    );
   }
 
   #parse(namespace: string, text: string, validateGroup: typeof checkLimits): GroupDefinition {
-    const problem = nameProblem('namespace', namespace);
-    if (problem !== undefined) throw new CodedError('bad_data', problem);
-    const group = AnchoredRegex.withBudget(repetitionsMax, () =>
-      parseRuleGroup(text, namespace, { ...this.#checks, charactersMax, validateGroup }),
-    );
+    const group = this.#decode(namespace, validateGroup, (checks) => parseRuleGroup(text, namespace, checks));
     if (group === undefined)
       throw new CodedError('bad_data', 'the body must be one rule group in YAML, with a name and rules');
     return group;

@@ -89,6 +89,7 @@ export function replayedRules(spec: ReplaySpec, deps: ReplayDeps): ReplayedRule[
 function parseGroups(spec: ReplaySpec, { queries, groups }: ReplayDeps): RuleGroupConfig[] {
   const checks: RuleFileChecks = {
     charactersMax,
+    enforcedLabels: spec.author.tenant && spec.tenantLabel ? [spec.tenantLabel] : [],
     validateTemplate: checkRuleTemplate,
     dropsLabel: (text, label) => dropsLabel(queries.parse(text), label),
     validateExpr(text) {

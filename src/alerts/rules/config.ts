@@ -11,9 +11,10 @@ import {
   type YamlNode,
 } from '../../lib/config/index.ts';
 import { isValidLabelName, isValidMetricName, tenantProblem } from '../../lib/model/index.ts';
+import { ParseError } from '../../lib/promql/index.ts';
 import type { Confinement } from './confinement.ts';
 import { withObjects, withoutObjects } from './kubernetes_objects.ts';
-import { type SloGroup, sloGroups, sloId } from './slo/slo_rules.ts';
+import { type Slo, type SloGroup, sloGroups, sloId } from './slo/slo_rules.ts';
 import { checkQueries, isSlothFile, slothFile } from './slo/sloth_file.ts';
 import type { PartialDataPolicy } from './types.ts';
 
@@ -78,6 +79,10 @@ export interface RuleFileChecks {
   readonly dropsLabel?: (expr: string, label: string) => boolean;
   /** Limits the total length of all strings, which YAML aliases can expand far beyond the file. Default: no limit. */
   readonly charactersMax?: number;
+  /** Gets what is valid but has no effect. */
+  readonly warn?: (message: string) => void;
+  /** Labels that the node sets on all results, whatever an SLO's labels say. */
+  readonly enforcedLabels?: readonly string[];
   /** Extra validation by the caller. `report` takes the name of a group field or the index of a rule. */
   readonly validateGroup?: (
     group: GroupDefinition,
@@ -158,18 +163,37 @@ export function parseRuleFile(
   const decoder = (): Decoder<RuleNamespace> =>
     options.ignoreUnknownFields ? fileDecoder(checks) : withoutObjects(fileDecoder(checks));
   const first = decodeYaml(text, decoder(), { file, ...options }).value;
-  const documents = first.hasSlos ? decodeYamlDocuments(text, decoder(), { file, ...options }) : [first];
+  if (first.slos === undefined && checks.warn !== undefined && hasFurtherDocuments(text, file))
+    checks.warn(
+      `rule file ${file} has several YAML documents, and only the first is read; put all groups into one, or use "torchring rules load"`,
+    );
+  const documents = first.slos ? decodeYamlDocuments(text, decoder(), { file, ...options }) : [first];
   return documents.flatMap(({ groups }) => groups).map((definition) => ({ ...definition, file }));
 }
 
-/** Reads every document of a rule file, as mimirtool does, and PrometheusRule objects too. Throws ConfigError. */
+function hasFurtherDocuments(text: string, file: string): boolean {
+  if (!/[\r\n](---|\.\.\.)/.test(text)) return false;
+  try {
+    return decodeYamlDocuments(text, { zero: false, decode: () => true }, { file }).includes(true, 1);
+  } catch {
+    // The first document is valid, so the error is in a later one.
+    return true;
+  }
+}
+
+/** Reads every document of a rule file, as mimirtool does, and Kubernetes objects too. Throws ConfigError. */
 export function parseNamespaces(
   text: string,
   file: string,
   checks: RuleFileChecks,
   options: { readonly ignoreUnknownFields?: boolean } = {},
 ): RuleNamespace[] {
-  return decodeYamlDocuments(text, withObjects(fileDecoder(checks)), { file, ...options }).flat();
+  const used = { characters: 0 };
+  return decodeYamlDocuments(
+    text,
+    withObjects(() => fileDecoder(checks, used)),
+    { file, ...options },
+  ).flat();
 }
 
 /** Reads a single group, as the rules API takes it. Undefined unless the text has exactly one document. Throws ConfigError. */
@@ -187,15 +211,21 @@ export function parseRuleGroup(
   return second === undefined ? first : undefined;
 }
 
+export interface ExpandedSlo {
+  readonly id: string;
+  /** A Sloth file with this SLO alone, as JSON. */
+  readonly source: object;
+  readonly groups: readonly GroupDefinition[];
+}
+
 interface RuleNamespace {
   readonly namespace: string;
   readonly groups: readonly GroupDefinition[];
-  /** The groups were expanded from Sloth's format. */
-  readonly hasSlos?: true;
+  /** Present if the groups were expanded from Sloth's format. */
+  readonly slos?: readonly ExpandedSlo[];
 }
 
-function fileDecoder(checks: RuleFileChecks): Decoder<RuleNamespace> {
-  const used = { characters: 0 };
+function fileDecoder(checks: RuleFileChecks, used = { characters: 0 }): Decoder<RuleNamespace> {
   const sloIds = new Set<string>();
   const plain = decode.section<RawFile, RuleNamespace>(
     { namespace: field('namespace', string), groups: field('groups', list(placed(groupFields))) },
@@ -205,26 +235,44 @@ function fileDecoder(checks: RuleFileChecks): Decoder<RuleNamespace> {
     },
   );
   const expandSlos = (node: YamlNode, scope: Scope): RuleNamespace => {
-    const groups: GroupDefinition[] = [];
+    const slos: ExpandedSlo[] = [];
     const isValid = (): boolean => scope.context.problems.length === 0;
     for (const placedSlo of slothFile.decode(node, scope)) {
-      const { slo, report } = placedSlo;
-      if (sloIds.has(sloId(slo))) report(`SLO "${sloId(slo)}" is repeated in the same file`, 'name');
+      const { slo, source, report } = placedSlo;
+      if (sloIds.has(sloId(slo)))
+        report(
+          `SLO "${sloId(slo)}" is repeated in the same file; give each environment a file of its own`,
+          'name',
+        );
       sloIds.add(sloId(slo));
       checkQueries(placedSlo, checks.validateExpr);
       // One mistake in an SLO is in many of its rules.
       const reportFirst: Report = (message) => (isValid() ? report(message) : undefined);
-      const expanded = sloGroups(slo).map((group) => placedGroup(group, reportFirst));
+      const expanded = placedGroups(slo, checks, reportFirst);
       checkGroups(expanded, checks, used);
       if (!isValid()) break;
-      groups.push(...expanded.map(({ value }) => definitionOf(value)));
+      slos.push({ id: sloId(slo), source, groups: expanded.map(({ value }) => definitionOf(value)) });
     }
-    return { namespace: '', groups, hasSlos: true };
+    return { namespace: '', groups: slos.flatMap(({ groups }) => groups), slos };
   };
   return {
     zero: plain.zero,
     decode: (node, scope) => (isSlothFile(node) ? expandSlos(node, scope) : plain.decode(node, scope)),
   };
+}
+
+function placedGroups(slo: Slo, { enforcedLabels = [] }: RuleFileChecks, report: Report): Placed<RawGroup>[] {
+  // The SLO's rules select their own results by these labels.
+  const labels = Object.fromEntries(
+    Object.entries(slo.labels).filter(([name]) => !enforcedLabels.includes(name)),
+  );
+  try {
+    return sloGroups({ ...slo, labels }).map((group) => placedGroup(group, report));
+  } catch (error) {
+    if (!(error instanceof ParseError)) throw error;
+    report(`could not parse expression: ${error.message}`);
+    return [];
+  }
 }
 
 function placedGroup(group: SloGroup, report: Report): Placed<RawGroup> {

@@ -9,6 +9,7 @@ export {
 } from './alerting_rule.ts';
 export { checkConfinement, isOpenTo, selectorsOfOwners } from './authors.ts';
 export {
+  type ExpandedSlo,
   type GroupDefinition,
   parseNamespaces,
   parseRuleFile,
@@ -58,7 +59,16 @@ export {
   slotBefore,
 } from './schedule.ts';
 export type { SharedGroupState } from './shared_state.ts';
+export {
+  ambiguousSlos,
+  metricsReadBy,
+  missingMetricWarning,
+  type RunningSlo,
+  runningSlos,
+  selectorsOfRule,
+} from './slo/running_slos.ts';
 export { type Retention, shortRetention, sloWindowOf } from './slo/slo_retention.ts';
+export { sloGroupNames, sloSelector } from './slo/slo_rules.ts';
 export type { PlannedRead, StepInputs } from './step_inputs.ts';
 export { checkRuleTemplate } from './template_check.ts';
 export type {

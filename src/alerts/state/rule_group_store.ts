@@ -7,6 +7,8 @@ import { apiFile, type GroupDefinition, ruleGroupKey } from '../rules/index.ts';
 export interface StoredGroup extends Omit<Ownership, 'tenant'> {
   readonly namespace: string;
   readonly group: GroupDefinition;
+  /** The Sloth file, as JSON, that the group was expanded from. Both groups of an SLO have it. */
+  readonly slo?: object | undefined;
   /** See `RuleGroupConfig`. */
   readonly qualifier?: string | undefined;
   /** The last editor of a group with `source_tenants`. */

@@ -100,7 +100,10 @@ async function loadGroups(
   values: TestValues,
   output: CliOutput,
 ): Promise<RuleGroupConfig[]> {
-  const checks = ruleFileChecks(values.enableFeature);
+  const checks = {
+    ...ruleFileChecks(values.enableFeature),
+    warn: (message: string) => output.error(`  WARNING: ${message}\n`),
+  };
   const groupsByFile = new Map<string, readonly RuleGroupConfig[]>();
   for (const pattern of patterns) {
     const paths = await diskFiles.glob(pattern);

@@ -354,6 +354,10 @@ export const problemKinds = {
     remedy:
       'Restore the access, save the group as an editor who may read those tenants, or remove them from source_tenants.',
   },
+  slo_ambiguous: {
+    title: 'Two SLOs share their series',
+    remedy: 'Give both SLOs a label with different values, or rename one, and load them again.',
+  },
   slo_retention_short: {
     title: 'SLO longer than the retention',
     remedy:

@@ -73,8 +73,10 @@ export async function loadConfig(
   const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, prometheus) : [];
   const ruleFiles = await findRuleFiles(prometheus, files);
   const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
+  const ruleWarnings: string[] = [];
   const ruleGroups = await loadRuleGroups(ruleFiles.found, files, {
     ...ruleFileChecks(enabledFeatures),
+    warn: (message) => ruleWarnings.push(message),
     validateGroup({ tenant }, report) {
       if (tenant !== undefined && policy.tenants === undefined)
         report('a group can have a tenant only if --policy.file has a tenants section', 'tenant');
@@ -107,6 +109,7 @@ export async function loadConfig(
           ({ name }) =>
             `source_tenants of rule group ${name} has no effect: the policy has no tenants section`,
         ),
+      ...ruleWarnings,
       ...agentWarnings,
       ...(setup?.warnings ?? []),
       ...(isUnheard ? [unheardAlerts] : []),

@@ -89,7 +89,7 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
   operatorExtraKinds: {
     name: 'operator.extra-kind',
     group: 'Kubernetes',
-    help: 'Also read ScrapeConfig or AlertmanagerConfig objects. Repeatable.',
+    help: 'Also read ScrapeConfig, AlertmanagerConfig or PrometheusServiceLevel objects. Repeatable.',
     value: 'kind',
     initial: [],
     parse: extraKinds,

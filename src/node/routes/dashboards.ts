@@ -1,12 +1,9 @@
 /** The dashboards of the web UI. */
-import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { FastifyInstance } from 'fastify';
 import {
   ApiError,
-  assertSameOrigin,
   authorOf,
   bodyText,
-  documentStatus,
   expectedVersion,
   needs,
   noteChange,
@@ -18,6 +15,7 @@ import {
 import { jsonBytesMax } from '../../services/dashboards/index.ts';
 import { namedMetrics } from '../../services/usage/index.ts';
 import { listDashboards } from '../backends/dashboard_list.ts';
+import { acceptDocuments } from './document_bodies.ts';
 import { type NodeApi, replyOf, withRules } from './node_api.ts';
 
 type ByUid = { Params: { id: string } };
@@ -57,26 +55,12 @@ export function dashboardRoutes(api: FastifyInstance, node: NodeApi): void {
 }
 
 function registerChanges(api: FastifyInstance, node: NodeApi): void {
-  // curl sends a file as a form, unless it is told otherwise.
-  api.removeAllContentTypeParsers();
-  api.addContentTypeParser(
-    '*',
-    { parseAs: 'buffer', bodyLimit: jsonBytesMax },
-    async (_: FastifyRequest, body: Buffer) => body,
-  );
-  api.setErrorHandler((error) => {
-    const status = documentStatus(error);
-    if (status === 413)
-      throw new ApiError('bad_data', `the dashboard is larger than ${jsonBytesMax >> 20} MiB`);
-    throw status === 403 || status === 412 ? new ApiError('bad_data', errorText(error), { status }) : error;
-  });
-  api.addHook('onRequest', async (request) => {
-    assertSameOrigin(request);
-    if (!node.flags.webEnableDashboardsApi)
-      throw new CodedError(
-        'forbidden',
-        'saving dashboards is disabled; start the nodes with --web.enable-dashboards-api',
-      );
+  acceptDocuments(api, {
+    bytesMax: jsonBytesMax,
+    tooLarge: `the dashboard is larger than ${jsonBytesMax >> 20} MiB`,
+    refusal: node.flags.webEnableDashboardsApi
+      ? undefined
+      : 'saving dashboards is disabled; start the nodes with --web.enable-dashboards-api',
   });
   api.post('/dashboards', needs.editor('save_dashboard'), async (request, reply) => {
     const saved = await withRules(node).storedDashboards.save(authorOf(request), bodyText(request), {

@@ -32,6 +32,7 @@ import { countMetricUse, metricUseRoutes } from '../routes/metric_use.ts';
 import { type NodeApi, withRules } from '../routes/node_api.ts';
 import { ownerRoutes } from '../routes/owners.ts';
 import { replayRoutes } from '../routes/replay.ts';
+import { sloRoutes } from '../routes/slos.ts';
 import { usageRoutes } from '../routes/usage.ts';
 import { reachableAddress } from './cluster_options.ts';
 import { remoteBackend } from './remote.ts';
@@ -45,6 +46,7 @@ const routes = [
   metricUseRoutes,
   ownerRoutes,
   replayRoutes,
+  sloRoutes,
   usageRoutes,
 ];
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */

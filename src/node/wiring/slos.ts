@@ -1,8 +1,7 @@
-/** Reports SLOs that are longer than the retention. */
+/** Reports SLOs that are longer than the retention, or that cannot be told apart. */
 import type { RuleCatalog } from '../../actors/index.ts';
-import { type RuleConfig, shortRetention } from '../../alerts/rules/index.ts';
-import type { Matcher } from '../../lib/model/index.ts';
-import { anySyntax, parseExpr, selectorsOf } from '../../lib/promql/index.ts';
+import { ambiguousSlos, runningSlos, selectorsOfRule, shortRetention } from '../../alerts/rules/index.ts';
+import type { Problem } from '../../lib/base/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
 import { retentionInForce } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
@@ -12,12 +11,15 @@ export function wireSlos(
   catalog: RuleCatalog,
   storage: () => StorageConfig | undefined,
 ): void {
-  const parsed = new WeakMap<RuleConfig, (readonly Matcher[])[]>();
-  const selectorsOfRule = (rule: RuleConfig): (readonly Matcher[])[] => {
-    const selectors =
-      parsed.get(rule) ?? selectorsOf(parseExpr(rule.expr, anySyntax)).map(({ matchers }) => matchers);
-    parsed.set(rule, selectors);
-    return selectors;
+  const ambiguities = new WeakMap<object, Problem[]>();
+  const ambiguity = ({ groups }: RuleCatalog): Problem[] => {
+    const problems =
+      ambiguities.get(groups) ??
+      [...ambiguousSlos(runningSlos(groups.values())).values()]
+        .slice(0, 1)
+        .map((message): Problem => ({ code: 'slo_ambiguous', severity: 'warning', message }));
+    ambiguities.set(groups, problems);
+    return problems;
   };
   cluster.problems.watch(() => {
     const config = storage();
@@ -26,8 +28,9 @@ export function wireSlos(
     const retention = retentionInForce(config, flags, cluster.raft);
     for (const group of catalog.groups.values()) {
       const message = shortRetention(group, retention, selectorsOfRule);
-      if (message !== undefined) return [{ code: 'slo_retention_short', severity: 'warning', message }];
+      if (message !== undefined)
+        return [{ code: 'slo_retention_short', severity: 'warning', message }, ...ambiguity(catalog)];
     }
-    return [];
+    return ambiguity(catalog);
   });
 }

@@ -39,7 +39,7 @@ export type {
 } from './backend.ts';
 export { clusterActions } from './backend.ts';
 export { assertSameOrigin, isSameOrigin } from './cross_origin.ts';
-export { authorOf, bodyText, documentStatus, expectedVersion, noteChange } from './documents.ts';
+export { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from './documents.ts';
 export { ApiError } from './errors.ts';
 export { parseForm } from './form.ts';
 export { parseLabelsParam } from './labels_param.ts';

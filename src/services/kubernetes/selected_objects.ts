@@ -7,7 +7,7 @@ import {
 } from '../../collect/discovery/index.ts';
 import { compareBytes } from '../../lib/model/index.ts';
 import type { KubernetesFlags } from './settings.ts';
-import { extraOperatorKinds, type OperatorKind, operatorKinds } from './translate.ts';
+import { extraOperatorKinds, type OperatorKind, operatorKinds, sloApiVersion } from './translate.ts';
 
 export interface SelectedObject {
   /** `KIND/NAMESPACE/NAME` */
@@ -27,7 +27,9 @@ export interface SelectedObjects {
 type CustomResource = KubernetesObject & { readonly spec?: unknown };
 
 const apiVersionOf = (kind: OperatorKind): string =>
-  `monitoring.coreos.com/${extraOperatorKinds.some((extra) => extra === kind) ? 'v1alpha1' : 'v1'}`;
+  kind === 'PrometheusServiceLevel'
+    ? sloApiVersion
+    : `monitoring.coreos.com/${extraOperatorKinds.some((extra) => extra === kind) ? 'v1alpha1' : 'v1'}`;
 
 export function watchSelectedObjects(
   flags: KubernetesFlags,

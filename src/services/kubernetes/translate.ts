@@ -1,4 +1,5 @@
 /** Translates a Prometheus Operator object into the contents of Prometheus' configuration files. */
+import { groupDocument, parseRuleFile } from '../../alerts/rules/index.ts';
 import { alertmanagerConfig } from './alertmanager_config.ts';
 import type { ObjectContext } from './job_settings.ts';
 import { podMonitorJobs, serviceMonitorJobs } from './monitors.ts';
@@ -7,8 +8,9 @@ import { scrapeConfigJobs } from './scrape_config.ts';
 import { type Json, Spec } from './spec.ts';
 
 export const operatorKinds = ['ServiceMonitor', 'PodMonitor', 'Probe', 'PrometheusRule'] as const;
-/** Read only on request, because they need further permissions. Their API version is v1alpha1. */
-export const extraOperatorKinds = ['ScrapeConfig', 'AlertmanagerConfig'] as const;
+/** Read only on request, because they need further permissions. */
+export const extraOperatorKinds = ['ScrapeConfig', 'AlertmanagerConfig', 'PrometheusServiceLevel'] as const;
+export const sloApiVersion = 'sloth.slok.dev/v1';
 export type OperatorKind = (typeof operatorKinds | typeof extraOperatorKinds)[number];
 
 export interface Translation {
@@ -40,12 +42,23 @@ function ruleGroup(group: Spec): Json {
   };
 }
 
+/** Expanded here, so that an enforced namespace label applies to the rules. They are checked afterwards, like any others. */
+function sloGroups(spec: unknown): Json[] {
+  const object = { apiVersion: sloApiVersion, kind: 'PrometheusServiceLevel', spec: spec ?? {} };
+  const checks = { validateExpr: () => undefined, validateTemplate: () => undefined };
+  return parseRuleFile(JSON.stringify(object), object.kind, checks).map((group) => ({
+    ...groupDocument(group),
+  }));
+}
+
 /** Rejects with an error that names the invalid field. The result still has to pass the configuration decoders. */
 export async function translate(
   kind: OperatorKind,
   json: unknown,
   context: ObjectContext,
 ): Promise<Translation> {
+  if (kind === 'PrometheusServiceLevel')
+    return { scrapeConfigs: [], ruleGroups: sloGroups(json), ignoredFields: [] };
   const spec = new Spec(json, 'spec');
   const isRule = kind === 'PrometheusRule';
   const isRouting = kind === 'AlertmanagerConfig';

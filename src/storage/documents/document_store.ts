@@ -132,7 +132,7 @@ export class DocumentStore<Stored extends object> {
     return 'added';
   }
 
-  /** `expected` is the version of a single document, as for `put`. */
+  /** `expected` is the first one's version, as for `putAll`. */
   async remove(documents: readonly Stored[], expected?: string): Promise<void> {
     const checked = expected === undefined ? undefined : documents[0];
     if (checked && this.versionOf(checked) !== expected) throw this.#conflict(checked);
@@ -141,6 +141,7 @@ export class DocumentStore<Stored extends object> {
       expected,
     );
     if (checked && this.versionOf(checked) !== '') throw this.#conflict(checked);
+    if (checked && documents.length > 1) await this.remove(documents.slice(1));
   }
 
   #entry(key: string): KeyedEntry | undefined {

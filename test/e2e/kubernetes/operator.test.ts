@@ -90,6 +90,31 @@ test('objects scrape with the service account, page their own receiver, and add 
   );
 });
 
+test('a PrometheusServiceLevel runs in each namespace, and an invalid one is named', async (t) => {
+  const object = (namespace: string, objective: number) => {
+    const sli = { raw: { errorRatioQuery: 'max(rate(errors_total[{{.window}}])) or vector(0.05)' } };
+    return {
+      metadata: { namespace, name: 'slo' },
+      spec: { service: 'web', slos: [{ name: 'up', objective, sli, alerting: { name: 'Burn' } }] },
+    };
+  };
+  const { url, text } = await startNode(
+    t,
+    { prometheusservicelevels: [object('a', 90), object('b', 99), object('c', 0.9)] },
+    ['--operator.extra-kind=PrometheusServiceLevel', '--operator.enforced-namespace-label=namespace'],
+  );
+  const budgets = await until('both budgets', async () => {
+    const { result } = (await query(url, 'sort(slo:period_error_budget_remaining:ratio)')).data;
+    return result.length === 2
+      ? result.map(({ metric, value }) => `${metric['namespace']} ${value[1]}`)
+      : undefined;
+  });
+  assert.deepEqual(budgets, ['b -4', 'a 0.5']);
+  const status = await text('/api/v1/cluster');
+  assert.match(status, /PrometheusServiceLevel\/c\/slo is skipped.*percentage/);
+  assert.doesNotMatch(status, /slo_ambiguous/);
+});
+
 test('all monitors and rules of kube-prometheus are accepted, and every rule is healthy', {
   skip: !manifests && 'TORCHRING_KUBE_PROMETHEUS_DIR is not set',
 }, async (t) => {

@@ -1,19 +1,21 @@
 {{- if .Values.operatorResources.installCRDs }}
 {{- $extra := .Values.operatorResources.extraKinds | default list }}
 {{- range concat (list "ServiceMonitor" "PodMonitor" "Probe" "PrometheusRule") $extra }}
+{{- $isSloth := eq . "PrometheusServiceLevel" }}
+{{- $group := ternary "sloth.slok.dev" "monitoring.coreos.com" $isSloth }}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
-  name: {{ lower . }}s.monitoring.coreos.com
+  name: {{ lower . }}s.{{ $group }}
   # Deleting a definition would delete the objects of other releases.
   annotations: {helm.sh/resource-policy: keep}
 spec:
-  group: monitoring.coreos.com
+  group: {{ $group }}
   scope: Namespaced
   names: {kind: {{ . }}, singular: {{ lower . }}, plural: {{ lower . }}s}
   versions:
-    - name: {{ has . $extra | ternary "v1alpha1" "v1" }}
+    - name: {{ and (has . $extra) (not $isSloth) | ternary "v1alpha1" "v1" }}
       served: true
       storage: true
       schema:

@@ -51,8 +51,11 @@ kind: ClusterRole
 metadata: {name: {{ $role }}-monitors}
 rules:
   - apiGroups: [monitoring.coreos.com]
-    resources: [servicemonitors, podmonitors, probes, prometheusrules{{ range $operator.extraKinds }}, {{ lower . }}s{{ end }}]
+    resources: [servicemonitors, podmonitors, probes, prometheusrules{{ range $operator.extraKinds }}{{ if ne . "PrometheusServiceLevel" }}, {{ lower . }}s{{ end }}{{ end }}]
     verbs: [list, watch]
+  {{- if has "PrometheusServiceLevel" $operator.extraKinds }}
+  - {apiGroups: [sloth.slok.dev], resources: [prometheusservicelevels], verbs: [list, watch]}
+  {{- end }}
   {{- if $operator.dashboardSelector }}
   - {apiGroups: [""], resources: [configmaps], verbs: [list, watch]}
   {{- end }}

@@ -17,7 +17,7 @@ export interface Retention {
   readonly bySelector: readonly RetentionRule[];
 }
 
-/** Defined for a rule that records an SLO's error ratio. Stored groups do not say what they were expanded from. */
+/** Defined for a rule that records an SLO's error ratio. */
 export function sloWindowOf({ record, labels }: RuleConfig): { id: string; windowMs: number } | undefined {
   const { sloth_id: id, sloth_window: window = '' } = labels;
   if (id === undefined || record !== ratioPrefix + window) return undefined;

@@ -2,7 +2,8 @@
  * The rules of a service level objective. Series names, labels, default annotations and thresholds are those of Sloth
  * (sloth.dev), so that its dashboards and routes keep working.
  */
-import { formatDuration, formatFloat } from '../../../lib/model/index.ts';
+import { formatDuration, formatFloat, MatchType, scopeText } from '../../../lib/model/index.ts';
+import { joinedRatio, sliceWindow } from './joined_sli.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -63,12 +64,24 @@ export const sloId = ({ service, name }: Slo): string => `${service}-${name}`;
 /** Without the noise of binary arithmetic: 0.001, not 0.0009999999999999432. */
 const decimal = (value: number): string => formatFloat(Number(value.toFixed(14)));
 const budgetOf = ({ objective }: Slo): string => decimal(1 - objective / 100);
+
+/** With the SLO's labels, so that it does not read its namesake in another environment. */
+export function sloSelector(labels: Texts): string {
+  const given = Object.entries(labels).filter(([, value]) => value !== '');
+  return scopeText([given.map(([name, value]) => ({ type: MatchType.Equal, name, value }))]);
+}
+
 const selectorOf = (slo: Slo, metric: string): string =>
-  `${metric}{sloth_service="${slo.service}", sloth_slo="${slo.name}"}`;
+  metric + sloSelector({ sloth_service: slo.service, sloth_slo: slo.name, ...slo.labels });
+
+export const sloGroupNames = (id: string): [burn: string, budget: string] => [
+  `slo-burn-${id}`,
+  `slo-budget-${id}`,
+];
 
 /**
  * The period has a group of its own, so that its long read never delays an alert. Both groups exist whichever alerts are
- * disabled, so loading a changed file leaves no rule behind.
+ * disabled, so loading a changed file leaves no rule behind. Throws ParseError.
  */
 export function sloGroups(slo: Slo): SloGroup[] {
   const id = sloId(slo);
@@ -78,8 +91,11 @@ export function sloGroups(slo: Slo): SloGroup[] {
     expr,
     labels: { sloth_id: id, sloth_service: slo.service, sloth_slo: slo.name, ...slo.labels, ...more },
   });
+  const joined = joinedRatio(withWindow(slo.errorRatio, sliceWindow));
   const ratio = (window: string): SloRule =>
-    recorded(ratioPrefix + window, withWindow(slo.errorRatio, window), { sloth_window: window });
+    recorded(ratioPrefix + window, joined?.(window) ?? withWindow(slo.errorRatio, window), {
+      sloth_window: window,
+    });
   const burnRate = (window: string): string => `${selectorOf(slo, ratioPrefix + window)} / ${budgetOf(slo)}`;
   const burnRules = [
     ...alertWindows.map(ratio),
@@ -103,9 +119,10 @@ export function sloGroups(slo: Slo): SloGroup[] {
       `1 - ${selectorOf(slo, 'slo:period_burn_rate:ratio')}`,
     ),
   ];
+  const [burn, budget] = sloGroupNames(id);
   return [
-    { name: `slo-burn-${id}`, rules: burnRules },
-    { name: `slo-budget-${id}`, rules: budgetRules },
+    { name: burn, rules: burnRules },
+    { name: budget, rules: budgetRules },
   ];
 }
 

@@ -1,5 +1,11 @@
 /** Reads Sloth's `prometheus/v1` format. `period` is Torchring's addition; Sloth takes it as a flag. */
-import { type Decoder, decode, type Report, type YamlNode } from '../../../lib/config/index.ts';
+import {
+  type Decoder,
+  decode,
+  type Report,
+  type ScalarNode,
+  type YamlNode,
+} from '../../../lib/config/index.ts';
 import { dayMs, type Slo, type SloAlert, slothVersion, withWindow } from './slo_rules.ts';
 
 const { bool, checked, duration, field, float, list, map, mapEntry, object, optional, section, string } =
@@ -13,6 +19,8 @@ interface PlacedQuery {
 /** An SLO and its queries, each with a function that reports errors at its line. */
 export interface PlacedSlo {
   readonly slo: Slo;
+  /** A Sloth file with this SLO alone, as JSON. */
+  readonly source: object;
   readonly queries: readonly PlacedQuery[];
   readonly report: Report;
 }
@@ -21,6 +29,42 @@ export const isSlothFile = (node: YamlNode): boolean =>
   node.kind === 'map' &&
   mapEntry(node, 'groups') === undefined &&
   (mapEntry(node, 'slos') ?? mapEntry(node, 'service')) !== undefined;
+
+const camelCased = /^(errorQuery|totalQuery|errorRatioQuery|pageAlert|ticketAlert|sloPlugins)$/;
+
+/** `done` keeps aliases shared, since only the decoder limits their expansion. */
+function withSnakeCase(node: YamlNode, done: Map<YamlNode, YamlNode>): YamlNode {
+  if (node.kind === 'scalar' || done.has(node)) return done.get(node) ?? node;
+  const renamed =
+    node.kind === 'list'
+      ? { ...node, items: node.items.map((item) => withSnakeCase(item, done)) }
+      : {
+          ...node,
+          entries: node.entries.map(({ key, value }) => ({
+            key: camelCased.test(key.text)
+              ? { ...key, text: key.text.replace(/[A-Z]/g, '_$&').toLowerCase() }
+              : key,
+            value: /^(slos|sli|events|raw|alerting)$/.test(key.text) ? withSnakeCase(value, done) : value,
+          })),
+        };
+  done.set(node, renamed);
+  return renamed;
+}
+
+/** The spec of a PrometheusServiceLevel is a Sloth file without a version, and with fields in camel case. */
+export function specAsSlothFile(spec: YamlNode): YamlNode {
+  const file = withSnakeCase(spec, new Map());
+  if (file.kind !== 'map') return file;
+  const scalar = (text: string): ScalarNode => ({
+    kind: 'scalar',
+    line: spec.line,
+    column: spec.column,
+    text,
+    plain: false,
+    tag: '',
+  });
+  return { ...file, entries: [...file.entries, { key: scalar('version'), value: scalar(slothVersion) }] };
+}
 
 const identifier = checked(string, (text) =>
   /^[a-z\d]([\w.-]*[a-z\d])?$/i.test(text)
@@ -85,25 +129,27 @@ type RawAlert = AlertTexts & { readonly isDisabled: boolean };
 const alertTexts = { labels: field('labels', map(string)), annotations: field('annotations', map(string)) };
 const alert = object<RawAlert>({ ...alertTexts, isDisabled: field('disable', bool) });
 
-const alerting = section<AlertTexts & { name: string; page: RawAlert; ticket: RawAlert }, SloAlert[]>(
-  {
-    ...alertTexts,
-    name: field('name', string),
-    page: field('page_alert', alert),
-    ticket: field('ticket_alert', alert),
-  },
-  (value) =>
-    (['page', 'ticket'] as const)
-      .filter((severity) => !value[severity].isDisabled)
-      .map((severity) => ({
-        name: value.name,
-        severity,
-        labels: { ...value.labels, ...value[severity].labels },
-        annotations: { ...value.annotations, ...value[severity].annotations },
-      })),
-);
+type RawAlerting = AlertTexts & { name: string; page: RawAlert; ticket: RawAlert };
 
-interface RawSlo extends Pick<Slo, 'name' | 'objective' | 'labels' | 'alerts'> {
+const alerting = object<RawAlerting>({
+  ...alertTexts,
+  name: field('name', string),
+  page: field('page_alert', alert),
+  ticket: field('ticket_alert', alert),
+});
+
+const alertsOf = (value: RawAlerting): SloAlert[] =>
+  (['page', 'ticket'] as const)
+    .filter((severity) => !value[severity].isDisabled)
+    .map((severity) => ({
+      name: value.name,
+      severity,
+      labels: { ...value.labels, ...value[severity].labels },
+      annotations: { ...value.annotations, ...value[severity].annotations },
+    }));
+
+interface RawSlo extends Pick<Slo, 'name' | 'objective' | 'labels'> {
+  readonly alerting: RawAlerting;
   readonly description: string;
   readonly queries: readonly PlacedQuery[];
   readonly plugins: unknown;
@@ -116,7 +162,7 @@ const entry = section<RawSlo, RawSlo & { report: Report }>(
     objective: field('objective', float),
     labels: field('labels', seriesLabels),
     queries: field('sli', sli),
-    alerts: field('alerting', alerting),
+    alerting: field('alerting', alerting),
     plugins: field('plugins', plugins),
   },
   (value, report) => {
@@ -125,7 +171,7 @@ const entry = section<RawSlo, RawSlo & { report: Report }>(
     if (!(value.objective >= 1 && value.objective <= 100))
       report('the objective must be a percentage from 1 to 100, such as 99.9', 'objective');
     if (value.queries.length === 0) report('sli.events or sli.raw is required', 'sli');
-    if (value.alerts.some(({ name }) => name === ''))
+    if (alertsOf(value.alerting).some(({ name }) => name === ''))
       report(
         'alerting.name is required, unless page_alert and ticket_alert have "disable: true"',
         'alerting',
@@ -143,12 +189,48 @@ interface RawFile extends Pick<Slo, 'service' | 'labels' | 'periodMs'> {
 /** A comment at the end of a query would hide the parenthesis. */
 const enclosed = ({ text }: PlacedQuery): string => `(${text.trim()}${text.includes('#') ? '\n' : ''})`;
 
+const withoutEmpty = (fields: object): object =>
+  Object.fromEntries(Object.entries(fields).filter(([, value]) => value && JSON.stringify(value) !== '{}'));
+
+function sourceOf({ service, periodMs, labels }: RawFile, slo: RawSlo): object {
+  const [first, total] = slo.queries.map(({ text }) => text);
+  const { name, page, ticket, ...texts } = slo.alerting;
+  const alertSource = ({ isDisabled, ...own }: RawAlert): object =>
+    withoutEmpty({ disable: isDisabled, ...own });
+  const source = withoutEmpty({
+    name: slo.name,
+    description: slo.description,
+    objective: slo.objective,
+    labels: slo.labels,
+    sli: total
+      ? { events: { error_query: first, total_query: total } }
+      : { raw: { error_ratio_query: first } },
+    alerting: withoutEmpty({
+      name,
+      ...texts,
+      page_alert: alertSource(page),
+      ticket_alert: alertSource(ticket),
+    }),
+  });
+  return withoutEmpty({
+    version: slothVersion,
+    service,
+    period: periodMs && `${periodMs / dayMs}d`,
+    labels,
+    slos: [source],
+  });
+}
+
 /** Lazy, because YAML aliases can repeat a long query far more often than the caller's size limit allows. */
-function* placedSlos({ service, periodMs, labels, slos }: RawFile): Generator<PlacedSlo> {
-  for (const { name, objective, alerts, queries, report, labels: own } of slos) {
+function* placedSlos(file: RawFile): Generator<PlacedSlo> {
+  const { service, labels } = file;
+  const periodMs = file.periodMs || 30 * dayMs;
+  for (const written of file.slos) {
+    const { name, objective, queries, report, labels: own } = written;
+    const alerts = alertsOf(written.alerting);
     const errorRatio = queries.map(enclosed).join('\n/\n');
     const slo = { service, name, objective, periodMs, labels: { ...labels, ...own }, errorRatio, alerts };
-    yield { slo, queries, report };
+    yield { slo, source: sourceOf(file, written), queries, report };
   }
 }
 
@@ -166,8 +248,7 @@ export const slothFile: Decoder<Iterable<PlacedSlo>> = section<RawFile, Iterable
     if (file.version !== slothVersion) report(`an SLO file must have version: ${slothVersion}`, 'version');
     if (file.service === '') report('service is required');
     if (file.slos.length === 0) report('at least one SLO is required', 'slos');
-    const periodMs = file.periodMs || 30 * dayMs;
-    return scope?.context.problems.length === 0 ? placedSlos({ ...file, periodMs }) : [];
+    return scope?.context.problems.length === 0 ? placedSlos(file) : [];
   },
 );
 

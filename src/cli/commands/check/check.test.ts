@@ -161,7 +161,10 @@ test('PrometheusRule objects are checked at their own lines, but refused in rule
     /list\.yml:8: items\[0\]\.spec.*parse/,
   );
   const other = await file('other.yml', 'apiVersion: v1\nkind: ConfigMap\n');
-  assert.match((await check('rules', other)).error, /:2: kind: expected PrometheusRule, got ConfigMap\n$/);
+  assert.match(
+    (await check('rules', other)).error,
+    /:2: kind: expected PrometheusRule or PrometheusServiceLevel, got ConfigMap\n$/,
+  );
   const refused = await check('config', await file('with_objects.yml', `rule_files: [${good}]`));
   assert.match(refused.error, /^ +FAILED: \S+:3: kind: this is a Kubernetes object[^\n]*\n$/);
 });

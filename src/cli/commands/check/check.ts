@@ -115,21 +115,30 @@ const checks: Readonly<Record<CheckKind, Check>> = {
 
 async function checkRules(file: string, options: CheckOptions): Promise<Verdict> {
   const text = await (file === standardInput ? readAll(process.stdin) : diskFiles.readText(file));
-  const groups = ruleGroupsIn(text, file, options);
+  const warnings: string[] = [];
+  const groups = ruleGroupsIn(text, file, options, (message) => warnings.push(message));
   return {
-    lines: [`SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`],
+    lines: [
+      ...warnings.map(warningLine),
+      `SUCCESS: ${groups.reduce((sum, { rules }) => sum + rules.length, 0)} rules found`,
+    ],
     lintFindings: lintRules(groups, options),
   };
 }
 
-function ruleGroupsIn(text: string, file: string, options: CheckOptions): readonly GroupDefinition[] {
+function ruleGroupsIn(
+  text: string,
+  file: string,
+  options: CheckOptions,
+  warn: (message: string) => void,
+): readonly GroupDefinition[] {
   const { enabledFeatures, areConfigured, ignoreUnknownFields = false } = options;
-  const input = [text, file, ruleFileChecks(enabledFeatures)] as const;
+  const input = [text, file, { ...ruleFileChecks(enabledFeatures), warn }] as const;
   try {
     // Strictly at first: without its unknown fields, a Kubernetes object would pass as a file without rules.
     return parseRuleFile(...input);
   } catch (error) {
-    const isObject = error instanceof ConfigError && error.field === 'kind';
+    const isObject = error instanceof ConfigError && /^(kind$|spec\b)/.test(error.field);
     if (isObject && !areConfigured)
       return parseNamespaces(...input, { ignoreUnknownFields }).flatMap((document) => document.groups);
     if (!ignoreUnknownFields) throw error;

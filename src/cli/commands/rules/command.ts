@@ -22,7 +22,10 @@ export function register(program: Command, cli: Cli): void {
     .description('Preview, load, list, delete and backfill rules on a running cluster');
   const subcommand = (name: string, description: string): Command =>
     addSubcommand(parent, name, description)
-      .argument('<file>', 'a rule file, a Sloth file with SLOs, or PrometheusRule objects')
+      .argument(
+        '<file>',
+        'a rule file, a Sloth file with SLOs, or PrometheusRule or PrometheusServiceLevel objects',
+      )
       .option(
         '--namespace <name>',
         "The groups' namespace; default: the file's namespace field, or its name.",

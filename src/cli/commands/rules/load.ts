@@ -1,6 +1,7 @@
-/** `torchring rules load`: sends each group of a file to the rules API. */
+/** `torchring rules load`: sends each group or SLO of a file to the rules API. */
 import type { BackfillPlan } from '../../../alerts/replay/index.ts';
 import {
+  type ExpandedSlo,
   type GroupDefinition,
   groupDocument,
   namespaceOfFile,
@@ -32,50 +33,90 @@ export async function loadRules(
     throw new Error(`${file.path} has no rule groups`);
   const saved = new Set<string>();
   for (const document of documents) {
-    const namespace = file.namespace ?? (document.namespace || namespaceOfFile(file.path));
-    for (const group of document.groups) {
-      const tenant = group.tenant ?? file.tenant;
-      const { status, body } = await client.exchange({
-        method: 'POST',
-        path: `/prometheus/config/v1/rules/${encodeURIComponent(namespace)}`,
-        headers: { 'content-type': 'application/yaml', ...ownerHeaders({ ...file, tenant }) },
-        // A cluster without tenants ignores the header, but refuses the field.
-        body: JSON.stringify({ ...groupDocument(group), tenant }),
-        deadlineMs,
-      });
-      const name = `group "${group.name}" in namespace "${namespace}"`;
-      // The node's line numbers are those of the request, not of the file.
-      if (status !== 202)
-        throw new Error(
-          `Failed to save ${name}: ${String(body)
-            .trim()
-            .replace(/^line 1: /gm, '')} (HTTP ${status})`,
-        );
-      const key = JSON.stringify([tenant, name]);
+    const place = {
+      ...file,
+      namespace: file.namespace ?? (document.namespace || namespaceOfFile(file.path)),
+    };
+    const report = (group: GroupDefinition): void => {
+      const name = nameOf(group, place);
+      const key = JSON.stringify([group.tenant ?? file.tenant, name]);
       if (saved.has(key)) error(`Warning: ${file.path} has ${name} more than once; the last one is kept\n`);
       saved.add(key);
       out(`Saved ${name}: ${counted(group.rules.length, 'rule')}\n`);
-      if (!document.hasSlos) continue;
-      for (const warning of await sloWarnings(client, { ...file, namespace }, group))
+    };
+    for (const group of document.slos ? [] : document.groups) {
+      await saveGroup(client, place, group);
+      report(group);
+    }
+    for (const slo of document.slos ?? []) {
+      const warnings = await saveSlo(client, place, slo);
+      slo.groups.forEach(report);
+      for (const warning of [...warnings, ...(await sloWarnings(client, place, slo))])
         error(`Warning: ${warning}\n`);
     }
   }
   return 0;
 }
 
+type Place = RuleFile & { readonly namespace: string };
+
+const nameOf = ({ name }: GroupDefinition, { namespace }: Place): string =>
+  `group "${name}" in namespace "${namespace}"`;
+
+async function saveGroup(client: ApiClient, place: Place, group: GroupDefinition): Promise<void> {
+  const tenant = group.tenant ?? place.tenant;
+  const { status, body } = await client.exchange({
+    method: 'POST',
+    path: `/prometheus/config/v1/rules/${encodeURIComponent(place.namespace)}`,
+    headers: { 'content-type': 'application/yaml', ...ownerHeaders({ ...place, tenant }) },
+    // A cluster without tenants ignores the header, but refuses the field.
+    body: JSON.stringify({ ...groupDocument(group), tenant }),
+    deadlineMs,
+  });
+  // The node's line numbers are those of the request, not of the file.
+  const reason = String(body)
+    .trim()
+    .replace(/^line 1: /gm, '');
+  if (status !== 202) throw new Error(`Failed to save ${nameOf(group, place)}: ${reason} (HTTP ${status})`);
+}
+
+/** Resolves with the node's warnings. */
+async function saveSlo(
+  client: ApiClient,
+  place: Place,
+  { id, source, groups }: ExpandedSlo,
+): Promise<readonly string[]> {
+  const { status, json, line } = await client.request({
+    method: 'POST',
+    path: `/api/v1/slos/${encodeURIComponent(place.namespace)}?tenant=${encodeURIComponent(place.tenant ?? '')}`,
+    headers: { 'content-type': 'application/yaml', ...ownerHeaders(place) },
+    body: JSON.stringify(source),
+    deadlineMs,
+  });
+  const { error = line, warnings = [] } = (json ?? {}) as { error?: string; warnings?: string[] };
+  if (status === 200) return warnings;
+  if (status !== 404 && status !== 405)
+    throw new Error(
+      `Failed to save SLO "${id}" in namespace "${place.namespace}": ${error.replaceAll(`${place.namespace}:1: `, '')} (HTTP ${status})`,
+    );
+  // An older node, or a proxy that passes only the rules API.
+  for (const group of groups) await saveGroup(client, place, group);
+  return [`SLO "${id}" is stored without its source, because the server has no /api/v1/slos`];
+}
+
 /** The plan of a backfill stores nothing, and checks an SLO against the node's retention and series. */
 async function sloWarnings(
   client: ApiClient,
   file: RuleFile,
-  group: GroupDefinition,
+  { id, source }: ExpandedSlo,
 ): Promise<readonly string[]> {
-  const text = JSON.stringify({ groups: [groupDocument(group)] });
+  const text = JSON.stringify(source);
   const request = replayRequest('backfill', { ...file, text, since: 0, until: Date.now() });
   try {
     const { status, body } = await client.exchange({ ...request, deadlineMs });
     if (status !== 200) throw new Error(`${String(body).trim()} (HTTP ${status})`);
     return (JSON.parse(String(body)) as BackfillPlan).warnings ?? [];
   } catch (error) {
-    return [`Failed to check the data of group "${group.name}": ${errorText(error)}`];
+    return [`Failed to check the data of SLO "${id}": ${errorText(error)}`];
   }
 }

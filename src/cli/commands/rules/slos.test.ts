@@ -2,12 +2,15 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import {
+  ambiguousSlos,
   confinementOf,
+  parseNamespaces,
   parseRuleFile,
   type RuleGroupConfig,
+  runningSlos,
   shortRetention,
 } from '../../../alerts/rules/index.ts';
 import { ConfigError } from '../../../lib/config/index.ts';
@@ -33,9 +36,41 @@ slos:
 const parse = (text: string) =>
   parseRuleFile(text, 'slo.yml', { ...ruleFileChecks([]), charactersMax: 1 << 20 });
 
-test('the budget is weighted by events and survives an idle hour, and each burn rate has its alert', async (context) => {
+/** Resolves with the output of `test rules`, which must pass. */
+async function testRules(
+  context: TestContext,
+  files: readonly string[],
+  tests: readonly object[],
+): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-slo-'));
   context.after(() => rmSync(directory, { recursive: true }));
+  for (const [at, text] of files.entries()) writeFileSync(join(directory, `slo${at}.yml`), text);
+  const spec = {
+    rule_files: ['slo*.yml'],
+    evaluation_interval: '5m',
+    tests: tests.map((one) => ({ ...one, interval: '1m' })),
+  };
+  writeFileSync(join(directory, 'test.yml'), JSON.stringify(spec));
+  const printed: string[] = [];
+  const out = (text: string): void => void printed.push(text);
+  assert.equal(
+    await runCli(['test', 'rules', join(directory, 'test.yml')], { out, error: out }),
+    0,
+    printed.join(''),
+  );
+  return printed.join('');
+}
+
+const inputs = (series: Record<string, string>) =>
+  Object.entries(series).map(([name, values]) => ({ series: name, values }));
+const expectation = (expr: string, eval_time: string, samples: Record<string, number>) => ({
+  expr,
+  eval_time,
+  exp_samples: Object.entries(samples).map(([labels, value]) => ({ labels, value })),
+});
+const budgetLeft = 'round(sum by (env) (slo:period_error_budget_remaining:ratio))';
+
+test('the budget is weighted by events and survives an idle hour, and each burn rate has its alert', async (context) => {
   const input = (errors: string, orders: string) => [
     { series: 'errors_total', values: errors },
     { series: 'orders_total', values: orders },
@@ -66,20 +101,94 @@ test('the budget is weighted by events and survives an idle hour, and each burn 
   });
   const [ticket, page] = [{ sloth_severity: 'ticket' }, { sloth_severity: 'page', severity: 'critical' }];
   const tests = [budget, burning(9), burning(11, ticket), burning(59, ticket), burning(61, page, ticket)];
-  const spec = {
-    rule_files: ['slo.yml'],
-    evaluation_interval: '5m',
-    tests: tests.map((one) => ({ ...one, interval: '1m' })),
-  };
-  writeFileSync(join(directory, 'slo.yml'), file);
-  writeFileSync(join(directory, 'test.yml'), JSON.stringify(spec));
-  const printed: string[] = [];
-  const out = (text: string): void => void printed.push(text);
-  assert.equal(
-    await runCli(['test', 'rules', join(directory, 'test.yml')], { out, error: out }),
-    0,
-    printed.join(''),
+  await testRules(context, [file], tests);
+});
+
+const inEnvironment = (env: string): string =>
+  file
+    .replace('slos:', `labels: {env: ${env}}\nslos:`)
+    .replaceAll('_total[', `_total{env='${env}'}[`)
+    .replace('critical', env);
+
+test('one SLO in two environments has two budgets and its own alerts', async (context) => {
+  const input_series = inputs({
+    'errors_total{env="prod"}': '0x10',
+    'errors_total{env="staging"}': '0+100x10',
+    'orders_total{env="prod"}': '0+1000x10',
+    'orders_total{env="staging"}': '0+1000x10',
+  });
+  const promql_expr_test = [
+    expectation(budgetLeft, '10m', { '{env="prod"}': 1, '{env="staging"}': -99 }),
+    expectation('count by (env, severity) (ALERTS{sloth_severity="page"})', '10m', {
+      '{env="staging", severity="staging"}': 1,
+    }),
+  ];
+  await testRules(context, ['prod', 'staging'].map(inEnvironment), [{ input_series, promql_expr_test }]);
+  const ambiguous = (...files: string[]): number => ambiguousSlos(runningSlos(files.flatMap(parse))).size;
+  assert.deepEqual(
+    [inEnvironment('prod'), file, inEnvironment('staging')].map((one) =>
+      ambiguous(one, inEnvironment('staging')),
+    ),
+    [0, 1, 2],
   );
+});
+
+test('a join holds at the time of the events, also if a pod is replaced, joins late or changes a label', async (context) => {
+  // Pod a fails 5 % for the first half. Pod c fails only before it has the info series.
+  const input_series = inputs({
+    'errors_total{pod="a"}': '0+50x30 stale',
+    'orders_total{pod="a"}': '0+1000x30 stale',
+    'app_info{pod="a", v="1"}': '1x12 stale',
+    'app_info{pod="a", v="2"}': '_x13 1x16 stale',
+    'orders_total{pod="b"}': '_x30 0+1000x30',
+    'app_info{pod="b"}': '_x30 1x30',
+    'errors_total{pod="c"}': '0+900x10 9000x50',
+    'app_info{pod="c"}': '_x40 1x20',
+  });
+  for (const joined of ['* on (pod) group_left () app_info', 'and on (pod) app_info == 1']) {
+    const [errors, total] = ['errors', 'orders'].map(
+      (name) => `sum(rate(${name}_total[{{.window}}]) ${joined})`,
+    );
+    for (const sli of [
+      { events: { error_query: `${errors} or vector(0)`, total_query: total } },
+      { raw: { error_ratio_query: `1 - (${total} - (${errors} or vector(0))) / ${total}` } },
+    ]) {
+      const text = file.replace(/sli:.*(?=\n {4}alerting)/s, `sli: ${JSON.stringify(sli)}`);
+      await testRules(
+        context,
+        [text],
+        [{ input_series, promql_expr_test: [expectation(budgetLeft, '60m', { '{}': -24 })] }],
+      );
+    }
+  }
+  assert.doesNotMatch(JSON.stringify(parse(file.replace('# not 404', 'or 0 * max(up)'))), /_over_time/);
+});
+
+test('a PrometheusServiceLevel and the stored source give the rules of the Sloth file', () => {
+  const spec = file
+    .replace(/^version.*/, '')
+    .replace(/_(q|a)/g, (_, letter) => letter.toUpperCase())
+    .replaceAll('\n', '\n  ');
+  const object = (namespace: string) =>
+    `apiVersion: sloth.slok.dev/v1\nkind: PrometheusServiceLevel\nmetadata: {name: n, namespace: ${namespace}}\nspec:${spec}\n`;
+  assert.deepEqual(parse(object('a')), parse(file));
+  const documents = parseNamespaces(`${object('a')}---\n${object('b')}`, '', ruleFileChecks([]));
+  assert.deepEqual(
+    documents.map(({ namespace }) => namespace),
+    ['a/n', 'b/n'],
+  );
+  const full = `${inEnvironment('prod')}      ticket_alert: {disable: true}\n    labels: {a: b}\nperiod: 28d`;
+  assert.deepEqual(
+    parse(JSON.stringify(parseNamespaces(full, '', ruleFileChecks([]))[0]?.slos?.[0]?.source)),
+    parse(full),
+  );
+});
+
+test('further documents of a rule file get a warning, unless they are empty', async (context) => {
+  const rules = '# generated\n---\ngroups: [{name: g, rules: [{record: r, expr: up}]}]\n';
+  for (const rest of [rules, '---\n['])
+    assert.match(await testRules(context, [rules + rest], []), /several YAML documents/);
+  assert.doesNotMatch(await testRules(context, [`${rules}---\n# end\n`], []), /several YAML/);
 });
 
 test('a mistake in an SLO gets one error, at its line', () => {
