@@ -37,25 +37,23 @@ class World {
   /** How far the services' monotonic clocks have jumped, as after a pause. */
   pausedMs = 0;
   /** One function for each envelope that was held back for containing `delayed`. Calling it delivers the envelope. */
-  readonly delayed: (() => Promise<void>)[] = [];
-  /** The envelopes that were sent, as text. */
-  readonly envelopes: string[] = [];
+  readonly delayed: (() => Promise<unknown>)[] = [];
 
   node(id: string, isConfigured = true, onQuorumLoss: 'notify' | 'hold' = 'notify'): AlertService {
     const { scheduler } = this;
     const { system } = testWorld({ scheduler, name: id });
     this.registry = new Registry();
     const transport = this.network.transport(id);
-    const send: typeof transport.send = async (to, envelope) => {
-      const text = Buffer.from(envelope).toString();
-      this.envelopes.push(text);
-      if (text.includes('delayed')) this.delayed.push(() => transport.send(to, envelope));
-      else await transport.send(to, envelope);
+    const request: typeof transport.request = async (to, sent) => {
+      if (!Buffer.from(sent.payload).includes('delayed')) return transport.request(to, sent);
+      this.delayed.push(() => transport.request(to, sent).catch(() => undefined));
+      await new Promise<void>((resolve) => scheduler.clock.after(sent.deadlineMs, resolve));
+      throw new Error('no response');
     };
     const { clock } = scheduler;
     const service = new AlertService({
       system,
-      link: new NodeLink(system, { ...transport, send }, id),
+      link: new NodeLink(system, { ...transport, request }, id),
       cluster: fakeCluster({
         nodeId: id,
         shards: { table: () => undefined, standIn: () => this.standIn },

@@ -1,7 +1,9 @@
 export type { ActorRef, LocalActorRef, MakeAsk, ReplyTo, TellOutcome } from './actor_ref.ts';
 export type { ActorContext, ActorProps, Behavior } from './behavior.ts';
+export { OneWayTransport } from './compat/one_way_0_6.ts';
 export type { Runnable, Scheduler } from './dispatcher.ts';
-export { runtimeErrorCodes } from './errors.ts';
+export { deadlineError, linkLostError, runtimeErrorCodes } from './errors.ts';
+export { decodeEnvelope, encodeEnvelope } from './remote/envelope.ts';
 export { NodeLink, type NodeTransport, type PayloadCodec } from './remote/node_link.ts';
 export { connectThread, type LinkPort, ThreadLink } from './remote/thread_link.ts';
 export { settle } from './settle.ts';

@@ -22,8 +22,8 @@ import type { Cell } from './cell.ts';
 import type { DeadlineWheel } from './deadlines.ts';
 import { fullError, runtimeErrorCodes, unplacedError } from './errors.ts';
 import type { KindStats } from './metrics.ts';
-import { hopsMax, type Request } from './remote/envelope.ts';
-import type { Address, NodeLink, PayloadCodec } from './remote/node_link.ts';
+import { hopsMax } from './remote/envelope.ts';
+import type { Address, NodeLink, PayloadCodec, Received } from './remote/node_link.ts';
 
 export interface VirtualOptions<M> {
   readonly kind: string;
@@ -349,7 +349,7 @@ export class VirtualActors<M> {
 
   // ---- from other nodes
 
-  #receive(request: Request): void {
+  #receive(request: Received): void {
     if (request.type === 'release') {
       this.#release(request);
       return;
@@ -372,7 +372,7 @@ export class VirtualActors<M> {
    * Handles another node's claim of a key. It is granted unless this node's placement is newer and names a
    * different node.
    */
-  #release(request: Request): void {
+  #release(request: Received): void {
     const key = request.target;
     if (this.#version() > request.version && this.#options.place(key) !== request.origin) {
       this.#link().refuse(request, unplacedError(this.#path(key)));

@@ -1,29 +1,38 @@
-/** Actor messages between nodes over the cluster's Deliver call: one way, a reply is a message of its own. */
-import { create } from '@bufbuild/protobuf';
-import { EnvelopeSchema } from '../../../proto/gen/torchring/v1/node_pb.ts';
+/** Carries actor messages as calls are carried: each is a request on the channel between control threads. */
 import type { ClusterParts } from '../../cluster/index.ts';
-import type { NodeTransport } from '../../lib/runtime/index.ts';
+import { codedError, requestKinds, transportErrorCodes } from '../../lib/rpc/index.ts';
+import {
+  type ActorSystem,
+  deadlineError,
+  encodeEnvelope,
+  linkLostError,
+  type NodeTransport,
+} from '../../lib/runtime/index.ts';
+import { transport06 } from './compat/deliver_0_6.ts';
 
-const deliverDeadlineMs = 5_000;
+const transportCodes: readonly string[] = Object.values(transportErrorCodes);
 
-export class ClusterTransport implements NodeTransport {
-  readonly #cluster: ClusterParts<'nodeId' | 'peers'>;
-
-  constructor(cluster: ClusterParts<'nodeId' | 'peers'>) {
-    this.#cluster = cluster;
-  }
-
-  async send(nodeId: string, envelope: Uint8Array): Promise<void> {
-    const message = create(EnvelopeSchema, { from: this.#cluster.nodeId, payload: envelope });
-    await this.#cluster.peers.client(nodeId).deliver(message, { deadlineMs: deliverDeadlineMs });
-  }
-
-  onReceive(handler: (fromNodeId: string, envelope: Uint8Array) => void): void {
-    this.#cluster.peers.handle({
-      deliver: ({ payload }, { from }) => {
-        handler(from, payload);
-        return Promise.resolve(create(EnvelopeSchema, { from: this.#cluster.nodeId }));
-      },
-    });
-  }
+/** The channel's requests arrive at `peerHandlers`. */
+export function actorTransport(
+  cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'peers'>,
+  system: ActorSystem,
+): NodeTransport {
+  const previous = transport06(cluster, system);
+  return {
+    onRequest: (handler) => previous.onRequest(handler),
+    async request(nodeId, request) {
+      if (!cluster.members.hasVersion('0.7')) return previous.request(nodeId, request);
+      const { target, deadlineMs } = request;
+      try {
+        const sent = { kind: requestKinds.actor, payload: encodeEnvelope(request), deadlineMs };
+        const [reply = new Uint8Array()] = await cluster.peers.client(nodeId).request(sent);
+        return reply;
+      } catch (error) {
+        // A reference fails with the same codes wherever its actor is.
+        const { code } = codedError(error);
+        if (code === transportErrorCodes.deadline) throw deadlineError(target, deadlineMs);
+        throw transportCodes.includes(code) ? linkLostError(nodeId, error) : error;
+      }
+    },
+  };
 }

@@ -4,6 +4,7 @@ import type { ClusterParts, UpperHandlers } from '../../cluster/index.ts';
 import { type Clock, CodedError } from '../../lib/base/index.ts';
 import { type Calls, fromJson } from '../../lib/calls/index.ts';
 import { type ChannelRequest, ChannelServer, requestKinds, splice } from '../../lib/rpc/index.ts';
+import { decodeEnvelope, type NodeLink } from '../../lib/runtime/index.ts';
 import { transferKind } from '../../storage/transfer/index.ts';
 import type { Admin } from '../backends/admin.ts';
 
@@ -12,16 +13,18 @@ interface Parts {
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
   readonly admin: Pick<Admin, 'transfer'>;
   readonly calls: Calls;
+  readonly link: NodeLink;
   readonly clock: Clock;
 }
 
 async function serve(
   request: ChannelRequest,
-  { cluster, admin, calls }: Parts,
+  { cluster, admin, calls, link }: Parts,
   signal: AbortSignal,
 ): Promise<Uint8Array[]> {
   const { kind, payload } = request;
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
+  if (kind === requestKinds.actor) return [await link.serve(decodeEnvelope(payload))];
   if (kind === transferKind) return [await admin.transfer(payload)];
   if (kind === requestKinds.noteUnlisted) await cluster.unlisted.share();
   else if (kind !== requestKinds.ping)

@@ -14,8 +14,7 @@ import { ConfigApplier } from '../config/config_applier.ts';
 import { createCalls } from '../peers/call_transport.ts';
 import { ClusterRecovery } from '../peers/cluster_recovery.ts';
 import { watchClusterWarnings } from '../peers/cluster_warnings.ts';
-import { onMemberDeath } from '../peers/dead_members.ts';
-import { ClusterTransport } from '../peers/node_transport.ts';
+import { actorTransport } from '../peers/node_transport.ts';
 import { peerHandlers } from '../peers/peer_handlers.ts';
 import { releaseOwnership } from '../peers/release_ownership.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
@@ -53,7 +52,7 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
 export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onStop'>): NodeServices {
   const { cluster, system, externalUrl, clock } = node;
   const stopSteps: (() => void | Promise<void>)[] = [];
-  const link = new NodeLink(system, new ClusterTransport(cluster), cluster.nodeId);
+  const link = new NodeLink(system, actorTransport(cluster, system), cluster.nodeId);
   const calls = createCalls(node);
   const context: ClusterContext = { ...node, link, calls, onStop: (step) => stopSteps.unshift(step) };
   // Storage may report that it has caught up before the applier exists.
@@ -73,7 +72,6 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
     discovery: discovery.providers,
     alertmanager: discovery.endpoints.outside,
   });
-  context.onStop(cluster.events.subscribe({ onMembers: onMemberDeath((nodeId) => link.nodeLost(nodeId)) }));
   cluster.peers.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context);
   exchangeSplits(context);

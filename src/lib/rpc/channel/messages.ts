@@ -22,6 +22,8 @@ export const requestKinds = {
   probe: 'probe',
   /** To a control thread: a call, as JSON. */
   call: 'call',
+  /** To a control thread: a message for one of its actors. Requires cluster version 0.7. */
+  actor: 'actor',
   /** To a worker: returns the payload. */
   echo: 'echo',
   /** To a control thread: does nothing. */

@@ -1,32 +1,28 @@
 /**
- * What travels between nodes on behalf of actors: one envelope per message, encoded here so that a transport sees bytes.
+ * A message to an actor on another node.
  *
  * ```
- * version u8 = 1 | type u8 | id varint | then
- *   request (tell 1, ask 2, offer 3, release 4):
- *     origin text | kind text | target text | virtual u8 | hops varint | deadlineMs varint | version varint | payload block
- *   ok 5:      kind text | payload block
- *   offered 6: 0 queued, 1 stopped
- *   fail 7:    code text | message text
+ * version u8 = 2 | type u8 (tell 1, ask 2, offer 3, release 4) |
+ * origin text | kind text | target text | virtual u8 | hops varint | deadlineMs varint | version varint | payload block
  * ```
- * text and block are length-prefixed (varint). A reply goes straight to the request's origin, whichever node answers.
+ * text and block are length-prefixed (varint). The response to an ask is the reply's payload, and that to an offer or a release
+ * is one byte: 0 queued, 1 stopped.
  */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { deadlineMsMax } from '../deadlines.ts';
 import { envelopeError } from '../errors.ts';
 
-const envelopeVersion = 1;
+const envelopeVersion = 2;
 
 /** Times that a message may be sent on because nodes don't yet agree on the placement. */
 export const hopsMax = 4;
 
-export type RequestType = 'tell' | 'ask' | 'offer' | 'release';
+const requestTypes = ['tell', 'ask', 'offer', 'release'] as const;
+export type RequestType = (typeof requestTypes)[number];
 
 export interface Request {
   readonly type: RequestType;
-  /** 0 for a tell, which nobody answers. */
-  readonly id: number;
-  /** The node that gets the reply. */
+  /** The node that sent or forwarded it. */
   readonly origin: string;
   readonly kind: string;
   /** A path, or the key of a virtual actor. */
@@ -39,39 +35,17 @@ export interface Request {
   readonly payload: Uint8Array;
 }
 
-export type Envelope =
-  | Request
-  | { readonly type: 'ok'; readonly id: number; readonly kind: string; readonly payload: Uint8Array }
-  | { readonly type: 'offered'; readonly id: number; readonly outcome: 'queued' | 'stopped' }
-  | { readonly type: 'fail'; readonly id: number; readonly code: string; readonly message: string };
+export const typeCodeOf = ({ type }: Request): number => requestTypes.indexOf(type) + 1;
 
-const typeCodes = { tell: 1, ask: 2, offer: 3, release: 4, ok: 5, offered: 6, fail: 7 } as const;
-const requestTypes: readonly (RequestType | undefined)[] = [undefined, 'tell', 'ask', 'offer', 'release'];
-
-export function encodeEnvelope(envelope: Envelope): Uint8Array<ArrayBuffer> {
+export function encodeEnvelope(request: Request): Uint8Array<ArrayBuffer> {
   const writer = new ByteWriter();
   writer.u8(envelopeVersion);
-  writer.u8(typeCodes[envelope.type]);
-  writer.varint(envelope.id);
-  switch (envelope.type) {
-    case 'ok':
-      writer.text(envelope.kind);
-      writer.block(envelope.payload);
-      break;
-    case 'offered':
-      writer.u8(envelope.outcome === 'queued' ? 0 : 1);
-      break;
-    case 'fail':
-      writer.text(envelope.code);
-      writer.text(envelope.message);
-      break;
-    default:
-      writeRequest(writer, envelope);
-  }
+  writer.u8(typeCodeOf(request));
+  writeRequest(writer, request);
   return writer.finish();
 }
 
-function writeRequest(writer: ByteWriter, request: Request): void {
+export function writeRequest(writer: ByteWriter, request: Request): void {
   writer.text(request.origin);
   writer.text(request.kind);
   writer.text(request.target);
@@ -83,7 +57,7 @@ function writeRequest(writer: ByteWriter, request: Request): void {
 }
 
 /** Throws `actor_envelope` for bytes that are no envelope of this version. */
-export function decodeEnvelope(bytes: Uint8Array): Envelope {
+export function decodeEnvelope(bytes: Uint8Array): Request {
   try {
     return readEnvelope(new ByteReader(bytes));
   } catch (cause) {
@@ -91,26 +65,19 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   }
 }
 
-function readEnvelope(reader: ByteReader): Envelope {
+function readEnvelope(reader: ByteReader): Request {
   const version = reader.u8();
   if (version !== envelopeVersion) throw envelopeError(`envelope version ${version} is unknown`);
-  const code = reader.u8();
-  const id = reader.varint();
-  const envelope = readBody(reader, code, id);
+  const envelope = readRequest(reader, reader.u8());
   if (reader.remaining > 0) throw envelopeError(`${reader.remaining} bytes follow the envelope`);
   return envelope;
 }
 
-function readBody(reader: ByteReader, code: number, id: number): Envelope {
-  if (code === typeCodes.ok) return { type: 'ok', id, kind: reader.text(), payload: reader.block() };
-  if (code === typeCodes.offered)
-    return { type: 'offered', id, outcome: reader.u8() === 0 ? 'queued' : 'stopped' };
-  if (code === typeCodes.fail) return { type: 'fail', id, code: reader.text(), message: reader.text() };
-  const type = requestTypes[code];
+export function readRequest(reader: ByteReader, code: number): Request {
+  const type = requestTypes[code - 1];
   if (type === undefined) throw envelopeError(`envelope type ${code} is unknown`);
   const request: Request = {
     type,
-    id,
     origin: reader.text(),
     kind: reader.text(),
     target: reader.text(),

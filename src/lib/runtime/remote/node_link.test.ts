@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CodedError } from '../../base/index.ts';
 import type { ReplyTo } from '../actor_ref.ts';
+import { OneWayTransport } from '../compat/one_way_0_6.ts';
 import { runtimeErrorCodes } from '../errors.ts';
+import type { ActorSystem } from '../system.ts';
 import { DeterministicScheduler } from '../testing/deterministic_scheduler.ts';
 import { testWorld } from '../testing/harness.ts';
 import { jsonCodec } from '../testing/json_codec.ts';
@@ -15,12 +17,12 @@ type Message =
   | { readonly type: 'boom'; readonly replyTo: ReplyTo<string> }
   | { readonly type: 'silent'; readonly replyTo: ReplyTo<string> };
 
-function twoNodes() {
+function twoNodes(transportOf?: (system: ActorSystem, name: string) => OneWayTransport) {
   const scheduler = new DeterministicScheduler(1);
   const network = new MemoryNetwork(scheduler);
   const node = (name: string) => {
     const { system } = testWorld({ scheduler, name });
-    const link = new NodeLink(system, network.transport(name), name);
+    const link = new NodeLink(system, transportOf?.(system, name) ?? network.transport(name), name);
     link.registerCodec<Message>('worker', jsonCodec<Message>());
     return { system, link };
   };
@@ -55,7 +57,7 @@ test('tell, ask and tellWhenRoom reach an actor on another node', async () => {
   assert.deepEqual(notes, ['told', 'offered']);
 });
 
-test('an ask to another node ends: failure, nobody there, deadline, unreachable, node lost', async () => {
+test('an ask to another node ends: failure, nobody there, deadline, unreachable', async () => {
   const { scheduler, network, a, ref } = twoNodes();
   const silent = (deadlineMs: number): Promise<string> =>
     ref.ask<string>((replyTo) => ({ type: 'silent', replyTo }), deadlineMs);
@@ -65,21 +67,39 @@ test('an ask to another node ends: failure, nobody there, deadline, unreachable,
   const lost = nobody.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 1000);
   await assert.rejects(scheduler.runUntilSettled(lost), coded(runtimeErrorCodes.notFound));
   await assert.rejects(scheduler.runUntilSettled(silent(50)), coded(runtimeErrorCodes.deadline));
-  const open = silent(60_000);
-  await scheduler.runFor(100);
-  a.link.nodeLost('b');
-  await assert.rejects(open, coded(runtimeErrorCodes.linkLost));
   network.cut('a', 'b');
   await assert.rejects(scheduler.runUntilSettled(silent(60_000)), coded(runtimeErrorCodes.linkLost));
 });
 
-test('a kind without a codec, and an envelope that is none, are refused', async () => {
-  const { scheduler, network, a, b } = twoNodes();
+test('a kind without a codec is refused', async () => {
+  const { a } = twoNodes();
   const strange = a.link.remoteRef<Message>('b', '/worker', 'strange');
   assert.equal(strange.tell({ type: 'note', text: '' }), 'full');
   const asked = strange.ask<string>((replyTo) => ({ type: 'silent', replyTo }), 1000);
   await assert.rejects(asked, coded(runtimeErrorCodes.notSent));
-  void network.transport('a').send('b', Uint8Array.of(9, 9, 9));
-  await scheduler.runFor(100);
-  assert.equal(b.system.stats.of('node_link').deadLetters.get('not_found'), 1);
+});
+
+test('the one-way envelopes of release 0.6.0 carry replies and errors, and an ask ends with its node', async () => {
+  const transports = new Map<string, OneWayTransport>();
+  const { scheduler, notes, ref } = twoNodes((system, name) => {
+    const transport = new OneWayTransport(system, name, async (to, bytes) =>
+      transports.get(to)?.receive(bytes),
+    );
+    transports.set(name, transport);
+    return transport;
+  });
+  const ask = (type: 'echo' | 'boom' | 'silent') =>
+    ref.ask<string>((replyTo) => ({ type, text: 'x', replyTo }), 1000);
+  ref.tell({ type: 'note', text: 'told' });
+  assert.equal(
+    await scheduler.runUntilSettled(ref.tellWhenRoom({ type: 'note', text: 'offered' })),
+    'queued',
+  );
+  await scheduler.runUntilIdle();
+  assert.deepEqual(notes, ['told', 'offered']);
+  assert.equal(await scheduler.runUntilSettled(ask('echo')), 'x');
+  await assert.rejects(scheduler.runUntilSettled(ask('boom')), coded(runtimeErrorCodes.failed));
+  const open = ask('silent');
+  transports.get('a')?.nodeLost('b');
+  await assert.rejects(open, coded(runtimeErrorCodes.linkLost));
 });

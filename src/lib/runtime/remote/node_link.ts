@@ -1,34 +1,34 @@
 /**
- * Actors of different nodes talking through a transport that carries bytes. Payloads are made and read by codecs that
+ * Actors of different nodes talking through a transport. Payloads are made and read by codecs that
  * are registered per actor kind. Delivery is at most once. `tell` answers `queued` when the envelope was given to the
  * transport; a mailbox that is full or gone over there makes it a dead letter there. `tellWhenRoom` waits for the other
- * node's word that the message is in the mailbox. An ask carries its deadline along and ends on the asker's own wheel.
+ * node's word that the message is in the mailbox. Each message is one request of the transport, which enforces its deadline.
  */
 import type { Transferable } from 'node:worker_threads';
 import { CodedError, errorText } from '../../base/index.ts';
 import type { ActorRef, MakeAsk, ReplyTo, TellOutcome } from '../actor_ref.ts';
 import type { OnFail, OnOk } from '../ask.ts';
 import type { Cell } from '../cell.ts';
-import {
-  fullError,
-  linkLostError,
-  notFoundError,
-  notSentError,
-  remoteError,
-  runtimeErrorCodes,
-} from '../errors.ts';
+import { fullError, notFoundError, notSentError, remoteError, runtimeErrorCodes } from '../errors.ts';
 import type { KindStats } from '../metrics.ts';
 import type { ActorSystem } from '../system.ts';
-import { decodeEnvelope, type Envelope, encodeEnvelope, type Request, type RequestType } from './envelope.ts';
-import { PendingReplies } from './pending.ts';
+import type { Request, RequestType } from './envelope.ts';
 import { ReplyMark } from './reply_mark.ts';
 
-/** Implemented over gRPC by src/cluster, and in memory by testing/. */
+/** Rejects with CodedError. */
+export type RequestHandler = (request: Request) => Promise<Uint8Array>;
+
+/** Implemented over the channel by src/node, and in memory by testing/. */
 export interface NodeTransport {
-  /** Resolves when the node has taken the bytes, rejects when it can't be reached. In order per node, at most once. */
-  send(nodeId: string, envelope: Uint8Array): Promise<void>;
-  /** `fromNodeId` is authenticated by the transport. */
-  onReceive(handler: (fromNodeId: string, envelope: Uint8Array) => void): void;
+  /** In order per node, at most once. Rejects with the handler's error, `ask_deadline` or `actor_link_lost`. */
+  request(nodeId: string, request: Request): Promise<Uint8Array>;
+  onRequest(handler: RequestHandler): void;
+}
+
+/** A request that awaits its response. */
+export interface Received extends Request {
+  readonly resolve: (response: Uint8Array) => void;
+  readonly reject: (error: CodedError) => void;
 }
 
 /** How messages and replies of one actor kind become bytes. Decoders throw on bytes they don't understand. */
@@ -52,30 +52,29 @@ export interface Address {
 }
 
 /** Takes requests for the virtual actors of one kind. */
-export type VirtualReceiver = (request: Request) => void;
+export type VirtualReceiver = (request: Received) => void;
 
-/** Envelopes to one node that the transport may have taken and not finished. */
-const sendsMax = 4096;
+const openRequestsMax = 65_536;
+const tellDeadlineMs = 5_000;
 /** How long a tellWhenRoom waits for another node. */
 const offerDeadlineMs = 60_000;
+const outcomeCodes = { queued: 0, stopped: 1 } as const;
 
 export class NodeLink {
   readonly selfNodeId: string;
   readonly #system: ActorSystem;
   readonly #transport: NodeTransport;
   readonly #stats: KindStats;
-  readonly #pending: PendingReplies;
   readonly #codecs: Map<string, PayloadCodec<unknown>> = new Map();
   readonly #virtual: Map<string, VirtualReceiver> = new Map();
-  readonly #sends: Map<string, number> = new Map();
+  #openRequests = 0;
 
   constructor(system: ActorSystem, transport: NodeTransport, selfNodeId: string) {
     this.#system = system;
     this.#transport = transport;
     this.selfNodeId = selfNodeId;
     this.#stats = system.statsOf('node_link');
-    this.#pending = new PendingReplies(system.deadlines);
-    transport.onReceive((from, bytes) => this.#receive(from, bytes));
+    transport.onRequest((request) => this.serve(request));
   }
 
   /** Once per kind, before messages of that kind are sent or can arrive. */
@@ -92,91 +91,67 @@ export class NodeLink {
     return new NodeRef<M>(this, { nodeId, kind, target: path, virtual: false, version: 0 });
   }
 
-  /** Membership says that a node is gone: open asks to it fail now rather than at their deadlines. */
-  nodeLost(nodeId: string): void {
-    this.#pending.failPeer(nodeId, linkLostError(nodeId));
-  }
-
   // ---- outgoing
 
   tell(address: Address, message: unknown): TellOutcome {
     const payload = this.#encode(address, message);
-    if (payload instanceof CodedError || (this.#sends.get(address.nodeId) ?? 0) >= sendsMax) {
+    if (payload instanceof CodedError || this.#openRequests >= openRequestsMax) {
       this.#stats.deadLetter(payload instanceof CodedError ? 'not_sent' : 'full');
       return 'full';
     }
-    this.#transmit(address.nodeId, this.#request('tell', 0, address, 0, payload));
+    this.#send('tell', address, tellDeadlineMs, payload).catch(() => undefined);
     return 'queued';
   }
 
-  offer(address: Address, message: unknown): Promise<'queued' | 'stopped'> {
-    return new Promise((resolve, reject) => {
-      this.#open('offer', address, message, offerDeadlineMs, resolve as OnOk, reject);
-    });
+  async offer(address: Address, message: unknown): Promise<'queued' | 'stopped'> {
+    const [code] = await this.#send('offer', address, offerDeadlineMs, this.#encode(address, message));
+    return code === outcomeCodes.queued ? 'queued' : 'stopped';
   }
 
   ask<M, R>(address: Address, make: MakeAsk<M, R>, deadlineMs: number, onOk: OnOk, onFail: OnFail): void {
     const mark = new ReplyMark() as ReplyTo<never> as ReplyTo<R>;
-    this.#open('ask', address, make(mark), deadlineMs, onOk, onFail);
+    this.#send('ask', address, deadlineMs, this.#encode(address, make(mark)))
+      .then((reply) => this.#decodeReply(address.kind, reply))
+      .then(onOk, onFail);
   }
 
   /** Asks a node to let go of a virtual actor; resolves when it has stopped there. */
-  release(address: Address, deadlineMs: number): Promise<void> {
-    return new Promise((resolve, reject) => {
-      const path = address.target;
-      const id = this.#pending.open(path, deadlineMs, () => resolve(), reject, address.nodeId);
-      if (id === undefined) return;
-      this.#transmit(address.nodeId, this.#request('release', id, address, deadlineMs, new Uint8Array()));
-    });
+  async release(address: Address, deadlineMs: number): Promise<void> {
+    await this.#send('release', address, deadlineMs, new Uint8Array());
   }
 
   /** Sends a request on to the node where its target lives by a placement of `version`. */
-  forward(nodeId: string, request: Request, version: number): void {
-    this.#transmit(nodeId, { ...request, hops: request.hops + 1, version });
+  forward(nodeId: string, request: Received, version: number): void {
+    const { type, kind, target, virtual, hops, deadlineMs, payload, resolve, reject } = request;
+    const address = { nodeId, kind, target, virtual, version };
+    this.#send(type, address, deadlineMs, payload, hops + 1).then(resolve, reject);
   }
 
-  #open(
+  async #send(
     type: RequestType,
-    address: Address,
-    message: unknown,
+    { nodeId, ...address }: Address,
     deadlineMs: number,
-    onOk: OnOk,
-    onFail: OnFail,
-  ): void {
-    const payload = this.#encode(address, message);
-    if (payload instanceof CodedError) {
-      onFail(payload);
-      return;
+    payload: Uint8Array | CodedError,
+    hops = 0,
+  ): Promise<Uint8Array> {
+    if (payload instanceof CodedError) throw payload;
+    if (this.#openRequests >= openRequestsMax) throw fullError(address.target);
+    const request = { ...address, type, origin: this.selfNodeId, hops, deadlineMs, payload };
+    this.#openRequests++;
+    try {
+      return await this.#transport.request(nodeId, request);
+    } catch (error) {
+      if (type === 'tell' || (error instanceof CodedError && error.code === runtimeErrorCodes.linkLost)) {
+        this.#stats.deadLetter('not_sent');
+        this.#system.log.debug(
+          { node: nodeId, type, err: errorText(error) },
+          'Failed to send an actor message',
+        );
+      }
+      throw error;
+    } finally {
+      this.#openRequests--;
     }
-    if ((this.#sends.get(address.nodeId) ?? 0) >= sendsMax) {
-      onFail(fullError(address.target));
-      return;
-    }
-    const id = this.#pending.open(address.target, deadlineMs, onOk, onFail, address.nodeId);
-    if (id !== undefined)
-      this.#transmit(address.nodeId, this.#request(type, id, address, deadlineMs, payload));
-  }
-
-  #request(
-    type: RequestType,
-    id: number,
-    address: Address,
-    deadlineMs: number,
-    payload: Uint8Array,
-  ): Request {
-    const { kind, target, virtual, version } = address;
-    return {
-      type,
-      id,
-      origin: this.selfNodeId,
-      kind,
-      target,
-      virtual,
-      hops: 0,
-      deadlineMs,
-      version,
-      payload,
-    };
   }
 
   #encode(address: Address, message: unknown): Uint8Array | CodedError {
@@ -190,67 +165,25 @@ export class NodeLink {
     }
   }
 
-  #transmit(nodeId: string, envelope: Envelope): void {
-    if (nodeId === this.selfNodeId) {
-      // A forwarded request that returned to its origin.
-      queueMicrotask(() => this.#dispatch(envelope));
-      return;
+  #decodeReply(kind: string, reply: Uint8Array): unknown {
+    try {
+      return this.#codecs.get(kind)?.decodeReply(reply);
+    } catch (cause) {
+      throw remoteError(runtimeErrorCodes.envelope, `reply can't be read: ${errorText(cause)}`);
     }
-    this.#sends.set(nodeId, (this.#sends.get(nodeId) ?? 0) + 1);
-    const done = (): void => {
-      const left = (this.#sends.get(nodeId) ?? 1) - 1;
-      if (left > 0) this.#sends.set(nodeId, left);
-      else this.#sends.delete(nodeId);
-    };
-    this.#transport.send(nodeId, encodeEnvelope(envelope)).then(done, (cause: unknown) => {
-      done();
-      this.#notSent(nodeId, envelope, cause);
-    });
-  }
-
-  #notSent(nodeId: string, envelope: Envelope, cause: unknown): void {
-    this.#stats.deadLetter('not_sent');
-    this.#system.log.debug({ node: nodeId, type: envelope.type, err: errorText(cause) }, 'envelope not sent');
-    if (!('origin' in envelope) || envelope.type === 'tell') return;
-    const error = linkLostError(nodeId, cause);
-    if (envelope.origin === this.selfNodeId) this.#pending.fail(envelope.id, error);
-    else this.refuse(envelope, error);
   }
 
   // ---- incoming
 
-  #receive(from: string, bytes: Uint8Array): void {
-    let envelope: Envelope;
-    try {
-      envelope = decodeEnvelope(bytes);
-    } catch (error) {
-      this.#stats.deadLetter('not_found');
-      this.#system.log.warn({ node: from, err: errorText(error) }, 'envelope refused');
-      return;
-    }
-    this.#dispatch(envelope);
+  /** Rejects with CodedError, but never for a tell. */
+  serve(request: Request): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      if (request.type === 'tell') resolve(new Uint8Array());
+      this.#route({ ...request, resolve, reject });
+    });
   }
 
-  #dispatch(envelope: Envelope): void {
-    if (envelope.type === 'ok') this.#receiveOk(envelope.id, envelope.kind, envelope.payload);
-    else if (envelope.type === 'offered') this.#pending.ok(envelope.id, envelope.outcome);
-    else if (envelope.type === 'fail') {
-      this.#pending.fail(envelope.id, remoteError(envelope.code, envelope.message));
-    } else this.#receiveRequest(envelope);
-  }
-
-  #receiveOk(id: number, kind: string, payload: Uint8Array): void {
-    try {
-      this.#pending.ok(id, this.#codecs.get(kind)?.decodeReply(payload));
-    } catch (cause) {
-      this.#pending.fail(
-        id,
-        remoteError(runtimeErrorCodes.envelope, `reply can't be read: ${errorText(cause)}`),
-      );
-    }
-  }
-
-  #receiveRequest(request: Request): void {
+  #route(request: Received): void {
     if (request.virtual) {
       const receiver = this.#virtual.get(request.kind);
       if (receiver === undefined) this.refuse(request, notFoundError(`${request.kind}/${request.target}`));
@@ -263,8 +196,8 @@ export class NodeLink {
     else this.deliver(request, cell);
   }
 
-  /** Hands a request to its local actor; the reply goes to the request's origin. */
-  deliver(request: Request, cell: Cell<never>): void {
+  /** Hands a request to its local actor. */
+  deliver(request: Received, cell: Cell<never>): void {
     const codec = this.#codecs.get(request.kind) as PayloadCodec<never> | undefined;
     if (codec === undefined) {
       this.refuse(request, notFoundError(`codec of ${request.kind}`));
@@ -290,35 +223,32 @@ export class NodeLink {
     if (request.type === 'tell') cell.tell(message);
     else {
       cell.tellWhenRoom(message).then(
-        (outcome) => this.#transmit(request.origin, { type: 'offered', id: request.id, outcome }),
+        (outcome) => request.resolve(Uint8Array.of(outcomeCodes[outcome])),
         (error: Error) => this.refuse(request, error),
       );
     }
   }
 
-  #reply(request: Request, codec: PayloadCodec<never>, reply: unknown): void {
+  #reply(request: Received, codec: PayloadCodec<never>, reply: unknown): void {
     try {
-      const payload = codec.encodeReply(reply);
-      this.#transmit(request.origin, { type: 'ok', id: request.id, kind: request.kind, payload });
+      request.resolve(codec.encodeReply(reply));
     } catch (error) {
       this.refuse(request, notSentError('the asker', error));
     }
   }
 
   /** Answers a `release`. */
-  released(request: Request): void {
-    this.#transmit(request.origin, { type: 'offered', id: request.id, outcome: 'stopped' });
+  released(request: Received): void {
+    request.resolve(Uint8Array.of(outcomeCodes.stopped));
   }
 
   /** Fails a request at its origin; a tell becomes a dead letter here. */
-  refuse(request: Request, error: Error | CodedError): void {
+  refuse(request: Received, error: Error | CodedError): void {
     if (request.type === 'tell') {
       this.#stats.deadLetter('not_found');
       return;
     }
-    const code = error instanceof CodedError ? error.code : runtimeErrorCodes.remote;
-    if (request.origin === this.selfNodeId) this.#pending.fail(request.id, error);
-    else this.#transmit(request.origin, { type: 'fail', id: request.id, code, message: error.message });
+    request.reject(error instanceof CodedError ? error : remoteError(undefined, error.message));
   }
 }
 

@@ -2,15 +2,15 @@
  * A network between nodes in one process, on virtual time: every envelope takes a random delay, stays in order per pair
  * of nodes, and is refused while the pair is cut.
  */
-import type { NodeTransport } from '../remote/node_link.ts';
+import { deadlineError, linkLostError } from '../errors.ts';
+import { decodeEnvelope, encodeEnvelope, type Request } from '../remote/envelope.ts';
+import type { NodeTransport, RequestHandler } from '../remote/node_link.ts';
 import type { DeterministicScheduler } from './deterministic_scheduler.ts';
-
-type Handler = (fromNodeId: string, envelope: Uint8Array) => void;
 
 export class MemoryNetwork {
   readonly #scheduler: DeterministicScheduler;
   readonly #delayMsMax: number;
-  readonly #handlers: Map<string, Handler> = new Map();
+  readonly #handlers: Map<string, RequestHandler> = new Map();
   readonly #cut: Set<string> = new Set();
   /** When the last envelope of a pair arrives, so that the next one doesn't overtake it. */
   readonly #lastDueMs: Map<string, number> = new Map();
@@ -23,8 +23,8 @@ export class MemoryNetwork {
   /** The transport of one node. */
   transport(nodeId: string): NodeTransport {
     return {
-      send: (to, envelope) => this.#send(nodeId, to, envelope),
-      onReceive: (handler) => {
+      request: (to, request) => this.#request(nodeId, to, request),
+      onRequest: (handler) => {
         this.#handlers.set(nodeId, handler);
       },
     };
@@ -39,10 +39,25 @@ export class MemoryNetwork {
     this.#cut.clear();
   }
 
-  #send(from: string, to: string, envelope: Uint8Array): Promise<void> {
+  #request(from: string, to: string, request: Request): Promise<Uint8Array> {
+    const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+    const { target, deadlineMs } = request;
+    const timer = this.#scheduler.clock.after(deadlineMs, () => reject(deadlineError(target, deadlineMs)));
+    const bytes = encodeEnvelope(request);
+    const serve = (): void =>
+      void this.#handlers
+        .get(to)?.(decodeEnvelope(bytes))
+        .then(
+          (response) => this.#send(to, from, () => resolve(response)),
+          (error: unknown) => this.#send(to, from, () => reject(error)),
+        );
+    if (!this.#send(from, to, serve)) reject(linkLostError(to));
+    return promise.finally(() => timer.cancel());
+  }
+
+  #send(from: string, to: string, onArrival: () => void): boolean {
     const pair = `${from}>${to}`;
-    if (this.#cut.has(pair) || !this.#handlers.has(to))
-      return Promise.reject(new Error(`${to} is unreachable`));
+    if (this.#cut.has(pair) || !this.#handlers.has(to)) return false;
     const { clock, random } = this.#scheduler;
     const nowMs = clock.monotonicMs();
     const dueMs = Math.max(
@@ -50,13 +65,7 @@ export class MemoryNetwork {
       (this.#lastDueMs.get(pair) ?? 0) + 0.001,
     );
     this.#lastDueMs.set(pair, dueMs);
-    // A copy: the receiver shares no memory with the sender.
-    const bytes = envelope.slice();
-    return new Promise((resolve) => {
-      clock.after(dueMs - nowMs, () => {
-        resolve();
-        this.#handlers.get(to)?.(from, bytes);
-      });
-    });
+    clock.after(dueMs - nowMs, onArrival);
+    return true;
   }
 }

@@ -1,5 +1,5 @@
 /** Reports each death of a member once, so that requests to it fail before their deadlines. */
-import type { Member } from '../../cluster/index.ts';
+import type { Member } from '../../../cluster/index.ts';
 
 type MemberStatus = Pick<Member, 'state'> & { readonly meta: Pick<Member['meta'], 'id'> };
 
