@@ -186,7 +186,7 @@ export class ByteFormatError extends Error {
 }
 
 export class ByteReader {
-  readonly #bytes: Uint8Array;
+  #bytes: Uint8Array;
   /** Most readers never need one. */
   #view: DataView | undefined;
   #at = 0;
@@ -218,6 +218,14 @@ export class ByteReader {
     this.#at = offset;
   }
 
+  /** Reuses the reader, where one for each column would create as much garbage as the data read. */
+  moveTo(bytes: Uint8Array, offset: number): this {
+    this.#bytes = bytes;
+    this.#view = undefined;
+    this.#at = offset;
+    return this;
+  }
+
   /** All of the input, for reading in place what `skip` has passed. */
   get bytes(): Uint8Array {
     return this.#bytes;
@@ -226,7 +234,7 @@ export class ByteReader {
   /** Returns the offset of the first of the bytes. */
   skip(count: number): number {
     const at = this.#at;
-    if (count < 0 || at + count > this.#bytes.length) {
+    if (!(count >= 0 && at >= 0 && at + count <= this.#bytes.length)) {
       throw new ByteFormatError(`needed ${count} bytes at offset ${at} of ${this.#bytes.length}`);
     }
     this.#at = at + count;
@@ -256,7 +264,24 @@ export class ByteReader {
     return first;
   }
 
+  /** Nearly all have up to three bytes, which are put together as small integers. */
   #longVarint(): number {
+    const bytes = this.#bytes;
+    const at = this.#at;
+    if (at + 3 > bytes.length) return this.#anyVarint();
+    const second = bytes[at + 1] as number;
+    const low = ((bytes[at] as number) & 0x7f) | ((second & 0x7f) << 7);
+    if (second < 0x80) {
+      this.#at = at + 2;
+      return low;
+    }
+    const third = bytes[at + 2] as number;
+    if (third >= 0x80) return this.#anyVarint();
+    this.#at = at + 3;
+    return low | (third << 14);
+  }
+
+  #anyVarint(): number {
     let value = 0;
     let scale = 1;
     for (let i = 0; i < 8; i++) {
@@ -273,7 +298,19 @@ export class ByteReader {
 
   varsint(): number {
     const coded = this.varint();
+    if (coded < 2 ** 30) return (coded >> 1) ^ -(coded & 1);
     return coded % 2 === 1 ? -(coded + 1) / 2 : coded / 2;
+  }
+
+  /** Does not validate them. */
+  skipVarints(count: number): void {
+    const bytes = this.#bytes;
+    let at = this.#at;
+    for (let left = count; left > 0; at++) {
+      if (at >= bytes.length) throw new ByteFormatError(`needed ${left} more varints at offset ${at}`);
+      if ((bytes[at] as number) < 0x80) left--;
+    }
+    this.#at = at;
   }
 
   /** A view of the next `count` bytes, not a copy. */

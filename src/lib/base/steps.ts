@@ -20,7 +20,7 @@ export function atOnce<T>(steps: Generator<void, T, undefined>): T {
 
 /** Without a pace, at once. Rejects with the reason of the pace's signal. */
 export async function inSlices<T>(
-  steps: Steps<T>,
+  steps: Generator<void, T, undefined>,
   pace: Pick<Pace, 'due' | 'pause'> | undefined,
 ): Promise<T> {
   for (;;) {

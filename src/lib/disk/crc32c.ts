@@ -1,4 +1,6 @@
 /** CRC-32 with the Castagnoli polynomial (RFC 3720, appendix B.4), four bytes at a time ("slicing", Kounavis and Berry). */
+import { u32At } from '../base/index.ts';
+
 const polynomial = 0x82f63b78;
 const slices = 4;
 
@@ -26,12 +28,7 @@ export function crc32c(bytes: Uint8Array, previous = 0): number {
   let crc = ~previous;
   let i = 0;
   for (; i + slices <= bytes.length; i += slices) {
-    const word =
-      (bytes[i] as number) |
-      ((bytes[i + 1] as number) << 8) |
-      ((bytes[i + 2] as number) << 16) |
-      ((bytes[i + 3] as number) << 24);
-    const x = crc ^ word;
+    const x = crc ^ u32At(bytes, i);
     crc =
       (t3[x & 0xff] as number) ^
       (t2[(x >>> 8) & 0xff] as number) ^

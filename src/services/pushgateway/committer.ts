@@ -9,12 +9,12 @@ import {
   ProposalError,
   proposalErrorCodes,
 } from '../../cluster/index.ts';
-import { type Clock, FairPool, type Logger, type OnRefusal } from '../../lib/base/index.ts';
+import { type Clock, FairPool, inSlices, type Logger, type OnRefusal } from '../../lib/base/index.ts';
 import { type Change, type Decision, decide, neverMs, removeGroups } from './changes.ts';
 import { decodeGroup } from './group.ts';
 import { GroupIndex } from './group_index.ts';
 import { recordRemovals } from './removals.ts';
-import { newPace, runSteps, type Steps } from './steps.ts';
+import { newPace, type Steps } from './steps.ts';
 
 export type Outcome =
   | { readonly kind: 'committed' }
@@ -96,11 +96,11 @@ export class Committer {
     if (this.#current?.term !== term) {
       // Once this marker is applied, every earlier proposal has either been applied or never will be.
       await this.#propose(term, [{ space: 'pushState', put: inUseMarker }]);
-      this.#current = { term, index: await runSteps(newPace(this.#clock), this.#buildIndex()) };
+      this.#current = { term, index: await inSlices(this.#buildIndex(), newPace(this.#clock)) };
     }
     const { index } = this.#current;
     await this.#sweep(index, term);
-    const decisions = await runSteps(newPace(this.#clock), this.#decideBatch(index));
+    const decisions = await inSlices(this.#decideBatch(index), newPace(this.#clock));
     await this.#commit(term, decisions);
     for (const { refusal } of decisions) {
       const outcome: Outcome =
@@ -125,7 +125,7 @@ export class Committer {
     if (this.#clock.monotonicMs() < this.#nextSweepMs) return;
     this.#nextSweepMs = this.#clock.monotonicMs() + sweepIntervalMs;
     const expired = index.keysExpiredAt(this.#clock.nowMs());
-    const decision = await runSteps(newPace(this.#clock), removeGroups(index, expired));
+    const decision = await inSlices(removeGroups(index, expired), newPace(this.#clock));
     if (expired.length > 0) await this.#commit(term, [decision]);
   }
 

@@ -2,10 +2,10 @@
 
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import { ByteReader, errorText, type Pace, snappyUncompress } from '../../lib/base/index.ts';
+import { ByteReader, errorText, inSlices, type Pace, snappyUncompress } from '../../lib/base/index.ts';
 import { maskedCrc32c } from '../../lib/disk/index.ts';
 import { PushError } from './errors.ts';
-import { runSteps, type Steps } from './steps.ts';
+import type { Steps } from './steps.ts';
 
 const streamHeader = Buffer.from('\xff\x06\x00\x00sNaPpY', 'latin1');
 const chunkTypes = { compressed: 0, plain: 1, firstSkippable: 0x80 };
@@ -23,7 +23,7 @@ export async function decompress(
 ): Promise<Buffer> {
   try {
     if (encoding === 'gzip') return await promisify(gunzip)(body, { maxOutputLength: bytesMax });
-    return encoding === 'snappy' ? await runSteps(pace, readSnappyFrames(body, bytesMax)) : body;
+    return encoding === 'snappy' ? await inSlices(readSnappyFrames(body, bytesMax), pace) : body;
   } catch (error) {
     if (error instanceof PushError) throw error;
     if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(bytesMax);

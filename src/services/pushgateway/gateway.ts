@@ -1,7 +1,7 @@
 /** The Pushgateway of one node: parses requests, forwards changes to the Raft leader and renders the local replica. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { federateContentType, negotiateFederateFormat } from '../../formats/remote/settings.ts';
-import { delay, errorText, Gate, type OnRefusal } from '../../lib/base/index.ts';
+import { delay, errorText, Gate, inSlices, type OnRefusal } from '../../lib/base/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
 import type { Change } from './changes.ts';
 import { Committer, type Outcome } from './committer.ts';
@@ -15,7 +15,7 @@ import { renderGroupsJson } from './groups_json.ts';
 import { isDelimitedProtobuf, parseProtobuf } from './parse_protobuf.ts';
 import { parseText } from './parse_text.ts';
 import { Replica, type ReplicaDeps } from './replica.ts';
-import { newPace, runSteps, type Steps } from './steps.ts';
+import { newPace, type Steps } from './steps.ts';
 import { validateFamilies } from './validate.ts';
 
 interface Deps extends ReplicaDeps {
@@ -104,8 +104,8 @@ export class Gateway {
     const pace = newPace(this.#deps.clock);
     const body = await decompress(request.body, request.encoding, this.#deps.bodyBytesMax, pace);
     const parse = isDelimitedProtobuf(request.contentType) ? parseProtobuf : parseText;
-    const parsed = await runSteps(pace, parse(body));
-    return encodePush(labels, await runSteps(pace, validateFamilies(parsed, labels)), request);
+    const parsed = await inSlices(parse(body), pace);
+    return encodePush(labels, await inSlices(validateFamilies(parsed, labels), pace), request);
   }
 
   async delete(path: string): Promise<void> {
@@ -121,7 +121,7 @@ export class Gateway {
     if ((cluster.raft.keyed('push').get(keyOf(group.labels))?.expiresAtMs ?? 0) > clock.nowMs())
       return 'present';
     // A group that cannot be rendered must not reach the Raft log.
-    await this.#rendering(() => runSteps(newPace(clock), renderGroupsJson([group])));
+    await this.#rendering(() => inSlices(renderGroupsJson([group]), newPace(clock)));
     await this.#commit({
       kind: 'restore',
       group: encodeGroup(group).toString('base64'),
@@ -148,7 +148,7 @@ export class Gateway {
 
   async #render(render: (groups: Iterable<Group>) => Steps<Uint8Array[]>): Promise<Uint8Array[]> {
     const groups = await this.replica.read();
-    return this.#rendering(() => runSteps(newPace(this.#deps.clock), render(groups)));
+    return this.#rendering(() => inSlices(render(groups), newPace(this.#deps.clock)));
   }
 
   /** An attempt without a response could still arrive in its term, so it is repeated only in a later one. */

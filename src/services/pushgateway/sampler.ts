@@ -5,7 +5,7 @@
 
 import type { KeyedEntry } from '../../cluster/index.ts';
 import type { PushTakeover } from '../../collect/staleness/index.ts';
-import type { Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, inSlices, type Pace } from '../../lib/base/index.ts';
 import {
   type FloatHistogram,
   formatFloatG,
@@ -17,7 +17,7 @@ import {
 } from '../../lib/model/index.ts';
 import { decodeGroup, decodeValues, exposedFamilies, exposedLabels, type Family } from './group.ts';
 import { storedSamples } from './samples.ts';
-import { newPace, runSteps, type Steps } from './steps.ts';
+import { newPace, type Steps } from './steps.ts';
 
 interface Deps {
   readonly clock: Clock;
@@ -91,7 +91,7 @@ export class Sampler {
     const pace = newPace(clock);
     const timeMs = Math.floor(clock.nowMs());
     const slot = Math.floor(timeMs / intervalMs());
-    const changed = await runSteps(pace, this.#compare(entries));
+    const changed = await inSlices(this.#compare(entries), pace);
     const due = slot === this.#writtenSlot ? changed : entries;
     this.#writtenSlot = undefined;
     if (due.length > 0) this.#writtenMs = timeMs;
@@ -114,7 +114,7 @@ export class Sampler {
     const writtenMs = this.#writtenMs;
     if (writtenMs !== undefined) {
       const pace = newPace(this.#deps.clock);
-      await runSteps(pace, this.#compare(continued));
+      await inSlices(this.#compare(continued), pace);
       await this.#append([], writtenMs + 1, pace);
     }
     this.reset();

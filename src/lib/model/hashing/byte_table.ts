@@ -3,6 +3,8 @@
  * arena. It lets a scrape or a remote write request recognise what was sent before without decoding it. Keys come
  * from outside, so the hash has a seed that nobody there knows: nobody can prepare keys that all collide.
  */
+import { u32At } from '../../base/index.ts';
+
 const slotCountMin = 64;
 /** Up to this length, copying in a loop is faster than creating a view. */
 const loopBytesMax = 48;
@@ -15,12 +17,7 @@ function hashBytes(body: Uint8Array, start: number, end: number, seed: number): 
   let hash = seed ^ (end - start);
   let i = start;
   for (; i + 4 <= end; i += 4) {
-    const word =
-      (body[i] as number) |
-      ((body[i + 1] as number) << 8) |
-      ((body[i + 2] as number) << 16) |
-      ((body[i + 3] as number) << 24);
-    hash = Math.imul(hash ^ word, 0x9e3779b1);
+    hash = Math.imul(hash ^ u32At(body, i), 0x9e3779b1);
     // Without this the high bytes of a word would reach only high bits.
     hash ^= hash >>> 15;
   }

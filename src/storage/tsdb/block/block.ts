@@ -3,9 +3,8 @@
  * asked for.
  */
 
-import type { Pace } from '../../../lib/base/index.ts';
+import { ByteFormatError, type Pace } from '../../../lib/base/index.ts';
 import { lowerBound, type Matcher, type PartMemory, type Share } from '../../../lib/model/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import type { Digests } from '../digest.ts';
 import { openPage, type Page } from '../page/page.ts';
 import { openTimesPage, TimesColumns } from '../page/times_columns.ts';
@@ -274,7 +273,7 @@ export class Block {
     try {
       return decoder.read(series);
     } catch (cause) {
-      if (!(cause instanceof PageFormatError)) throw cause;
+      if (!(cause instanceof ByteFormatError)) throw cause;
       throw damaged(this.source.name(`page ${page}`), 'it contradicts itself', cause);
     }
   }

@@ -2,10 +2,8 @@
  * Doubles that repeat: each value once, in the order in which they came first, and a column of their numbers. A gauge
  * that is set rarely counts up in it, at a few bytes per change; one that jumps within a small set takes a byte each.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { ByteCursor } from './byte_cursor.ts';
+import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { decodeIntegers, encodeIntegers, planIntegers } from './integers.ts';
-import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 
 /** Distinct values; as a share of all, more are not worth it. */
@@ -73,21 +71,21 @@ const tableBytes = new Uint8Array(table.buffer);
 
 /** Reads `count` values, at least one, into `out`, whose words are `words`. */
 export function decodeDictionary(
-  cursor: ByteCursor,
+  cursor: ByteReader,
   count: number,
   out: Float64Array,
   outAt: number,
   words: Uint32Array,
 ): void {
   const size = cursor.u8() + 1;
-  const at = cursor.take(size * 8);
+  const at = cursor.skip(size * 8);
   const { bytes } = cursor;
   // They need not be aligned there.
   for (let i = 0; i < size * 8; i++) tableBytes[i] = bytes[at + i] as number;
   decodeIntegers(cursor, count, out, outAt);
   for (let i = outAt; i < outAt + count; i++) {
     const number = out[i] as number;
-    if (!(number >= 0 && number < size)) throw new PageFormatError(`value ${number} of ${size}`);
+    if (!(number >= 0 && number < size)) throw new ByteFormatError(`value ${number} of ${size}`);
     const at = 2 * (number | 0);
     words[2 * i] = table[at] as number;
     words[2 * i + 1] = table[at + 1] as number;

@@ -16,7 +16,6 @@ import {
   sampleFlags,
   writeLayout,
 } from '../../../lib/model/index.ts';
-import { ByteCursor } from './byte_cursor.ts';
 import { decodeIntegers, encodeIntegers, encodeShortCounter, integerMax, planIntegers } from './integers.ts';
 import { Scratch } from './scratch.ts';
 import { decodeValues, encodeValues } from './values.ts';
@@ -54,7 +53,7 @@ export interface ChunkTarget {
 const columnScratch = new Scratch();
 const flags = new Float64Array(chunkSamplesMax);
 const flagBytes = new Uint8Array(chunkSamplesMax);
-const cursor = new ByteCursor(new Uint8Array(0), 0);
+const cursor = new ByteReader(new Uint8Array(0));
 
 /** `Continues` or `Resets` for sample `i`, or 0 if that is unknown. */
 export function resetFlagOf(column: HistogramColumn, i: number): number {
@@ -230,7 +229,7 @@ function planOfRun({ layout: { width }, rows }: Run): ReturnType<typeof planColu
 
 /**
  * Decodes part of a chunk. The result does not refer to `bytes`. A histogram directly before the target must be the series'
- * previous sample. Throws ByteFormatError and PageFormatError.
+ * previous sample. Throws ByteFormatError.
  */
 export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, read: HistogramRead = {}): void {
   const { column, index, from, to } = target;
@@ -337,7 +336,7 @@ function readColumns(
     const count = (starts[k + 1] as number) - start;
     if (skipsBuckets && k === HistogramCell.Zero) all.fill(0, start, start + count);
     else if (kind === Counts.Integers && k !== HistogramCell.Sum) decodeIntegers(cursor, count, all, start);
-    else cursor.at = decodeValues(bytes, cursor.at, count, all, start);
+    else cursor.seek(decodeValues(bytes, cursor.offset, count, all, start));
   }
   return all;
 }

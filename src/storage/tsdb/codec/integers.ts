@@ -10,8 +10,7 @@
  * Compression", ICDE 2006), so that one reset or gap doesn't widen all. With lanes of no width only the
  * exceptions are stored: that is the run-length code.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { ByteCursor } from './byte_cursor.ts';
+import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import {
   canSumLanes,
   decodeLanes,
@@ -23,7 +22,6 @@ import {
   sumLanes,
   sumParts,
 } from './lanes.ts';
-import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 
 /** Above, a second difference might not be exact. */
@@ -338,13 +336,13 @@ function encodeExceptions(plan: Plan, exceptions: number, out: ByteWriter): void
   }
 }
 
-/** Reads `count` integers, at least one, into `out`. Damaged bytes give other numbers or PageFormatError. */
-export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Array, outAt: number): void {
+/** Reads `count` integers, at least one, into `out`. Damaged bytes give other numbers or ByteFormatError. */
+export function decodeIntegers(cursor: ByteReader, count: number, out: Float64Array, outAt: number): void {
   const head = cursor.u8();
   const width = head & widthMask;
   const order = (head & ~exceptionsFlag) >> orderShift;
   if (head > headMax || order > orderMax || order >= count || width >= laneBits.length)
-    throw new PageFormatError(`integers with head ${head} before ${cursor.at}`);
+    throw new ByteFormatError(`integers with head ${head} before ${cursor.offset}`);
   const slope = order === 0 ? cursor.varsint() : 0;
   const first = order === 0 ? 0 : cursor.varsint();
   const step = order === 2 ? cursor.varsint() : 0;
@@ -395,29 +393,29 @@ export function decodeIntegers(cursor: ByteCursor, count: number, out: Float64Ar
 const walk: LaneSteps = { bytes: new Uint8Array(0), at: 0, count: 0, code: 0, base: 0 };
 
 /** Sums up the steps of `walk` from one exception to the next, such as from reset to reset of a counter. */
-function decodeWalk(cursor: ByteCursor, exceptions: number, out: Float64Array, outAt: number): void {
+function decodeWalk(cursor: ByteReader, exceptions: number, out: Float64Array, outAt: number): void {
   const { count, code } = walk;
-  const exceptionsAt = cursor.at;
+  const exceptionsAt = cursor.offset;
   cursor.skipVarints(exceptions * 2);
   walk.bytes = cursor.bytes;
-  walk.at = cursor.take(lanesBytes(code, count));
-  const end = cursor.at;
-  cursor.at = exceptionsAt;
+  walk.at = cursor.skip(lanesBytes(code, count));
+  const end = cursor.offset;
+  cursor.seek(exceptionsAt);
   let from = 0;
   for (let i = 0; i < exceptions; i++) {
     const index = from + cursor.varint();
-    if (index >= count) throw new PageFormatError(`exception ${index} of ${count} integers`);
+    if (index >= count) throw new ByteFormatError(`exception ${index} of ${count} integers`);
     sumLanes(walk, from, index, out, outAt);
     out[outAt + index + 1] = (out[outAt + index] as number) + cursor.varsint();
     from = index + 1;
   }
   sumLanes(walk, from, count, out, outAt);
-  cursor.at = end;
+  cursor.seek(end);
 }
 
-function exceptionCount(cursor: ByteCursor, count: number): number {
+function exceptionCount(cursor: ByteReader, count: number): number {
   const exceptions = cursor.varint();
-  if (exceptions > count) throw new PageFormatError(`${exceptions} exceptions among ${count}`);
+  if (exceptions > count) throw new ByteFormatError(`${exceptions} exceptions among ${count}`);
   return exceptions;
 }
 
@@ -427,7 +425,7 @@ function addLine(out: Float64Array, outAt: number, count: number, slope: number)
 
 /** The exceptions stand before the lanes and are put in after them. */
 function decodeWithExceptions(
-  cursor: ByteCursor,
+  cursor: ByteReader,
   count: number,
   width: number,
   base: number,
@@ -435,17 +433,17 @@ function decodeWithExceptions(
   outAt: number,
 ): void {
   const exceptions = exceptionCount(cursor, count);
-  const exceptionsAt = cursor.at;
+  const exceptionsAt = cursor.offset;
   cursor.skipVarints(exceptions * 2);
   decodeLanes(cursor, count, width, base, out, outAt);
-  const end = cursor.at;
-  cursor.at = exceptionsAt;
+  const end = cursor.offset;
+  cursor.seek(exceptionsAt);
   let index = 0;
   for (let i = 0; i < exceptions; i++) {
     index += cursor.varint();
-    if (index >= count) throw new PageFormatError(`exception ${index} of ${count} integers`);
+    if (index >= count) throw new ByteFormatError(`exception ${index} of ${count} integers`);
     out[outAt + index] = cursor.varsint();
     index++;
   }
-  cursor.at = end;
+  cursor.seek(end);
 }

@@ -6,8 +6,7 @@
  *     16 bits, three lanes   | lo 0 | lo 1 | lo 2 | hi 0 | hi 1 | hi 2 |
  *     4 bits, five lanes     | 3,0  | 4,1  | -,2  |      (upper, lower half)
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { ByteCursor } from './byte_cursor.ts';
+import type { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 
 /** Bits of a lane, by the width's code. A double's integers have no more than 53. */
 export const laneBits: readonly number[] = [0, 2, 4, 8, 16, 24, 32, 40, 48, 56];
@@ -63,14 +62,14 @@ function encodeParts(lanes: Float64Array, count: number, code: number, bytes: Ui
 
 /** Reads `count` lanes and writes each plus `base` to `out` from `outAt` on. */
 export function decodeLanes(
-  cursor: ByteCursor,
+  cursor: ByteReader,
   count: number,
   code: number,
   base: number,
   out: Float64Array,
   outAt: number,
 ): void {
-  const at = cursor.take(lanesBytes(code, count));
+  const at = cursor.skip(lanesBytes(code, count));
   const { bytes } = cursor;
   const bits = laneBits[code] as number;
   if (bits === 0) out.fill(base, outAt, outAt + count);
@@ -128,7 +127,7 @@ export function sumLanes(steps: LaneSteps, from: number, to: number, out: Float6
 
 /** As `sumLanes`, for all of `count` lanes that are parts of bytes. */
 export function sumParts(
-  cursor: ByteCursor,
+  cursor: ByteReader,
   count: number,
   code: number,
   base: number,
@@ -138,7 +137,7 @@ export function sumParts(
   const bits = laneBits[code] as number;
   const mask = (1 << bits) - 1;
   const length = lanesBytes(code, count);
-  const at = cursor.take(length);
+  const at = cursor.skip(length);
   const { bytes } = cursor;
   let sum = out[outAt] as number;
   for (let into = outAt + 1, end = into + count, i = 0, shift = 0; into < end; into++) {

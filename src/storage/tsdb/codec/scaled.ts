@@ -4,10 +4,8 @@
  * once, to that same double; every value is checked at encoding, bit for bit, and those that differ (stale markers,
  * other NaN, infinities, -0) are kept aside as they are.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { ByteCursor } from './byte_cursor.ts';
+import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { decodeIntegers, encodeIntegers, integerMax, planIntegers } from './integers.ts';
-import { PageFormatError } from './page_format_error.ts';
 import { Scratch } from './scratch.ts';
 
 /** 10^k is exact up to 22; below 2^49 more than 15 digits mean little. */
@@ -170,10 +168,10 @@ export function encodeScaled(
 }
 
 /** Reads `count` values, at least one, into `out`. */
-export function decodeScaled(cursor: ByteCursor, count: number, out: Float64Array, outAt: number): void {
+export function decodeScaled(cursor: ByteReader, count: number, out: Float64Array, outAt: number): void {
   const head = cursor.u8();
   const scale = head & ~asideFlag;
-  if (scale > zeroBitsBase + zeroBitsMax) throw new PageFormatError(`scale ${scale} before ${cursor.at}`);
+  if (scale > zeroBitsBase + zeroBitsMax) throw new ByteFormatError(`scale ${scale} before ${cursor.offset}`);
   decodeIntegers(cursor, count, out, outAt);
   const end = outAt + count;
   if (scale > decimalsMax) {
@@ -186,15 +184,15 @@ export function decodeScaled(cursor: ByteCursor, count: number, out: Float64Arra
   if ((head & asideFlag) !== 0) decodeAside(cursor, count, out, outAt);
 }
 
-function decodeAside(cursor: ByteCursor, count: number, out: Float64Array, outAt: number): void {
+function decodeAside(cursor: ByteReader, count: number, out: Float64Array, outAt: number): void {
   const aside = cursor.varint();
-  if (aside > count) throw new PageFormatError(`${aside} of ${count} values aside`);
+  if (aside > count) throw new ByteFormatError(`${aside} of ${count} values aside`);
   const target = new Uint8Array(out.buffer, out.byteOffset + outAt * 8, count * 8);
   let index = 0;
   for (let i = 0; i < aside; i++) {
     index += cursor.varint();
-    if (index >= count) throw new PageFormatError(`value ${index} of ${count} aside`);
-    const at = cursor.take(8);
+    if (index >= count) throw new ByteFormatError(`value ${index} of ${count} aside`);
+    const at = cursor.skip(8);
     target.set(cursor.bytes.subarray(at, at + 8), index * 8);
     index++;
   }

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ByteWriter } from '../../../lib/base/index.ts';
-import { PageFormatError } from './page_format_error.ts';
+import { ByteFormatError, ByteWriter } from '../../../lib/base/index.ts';
 import { decodeTimestamps, encodeTimestamps } from './timestamps.ts';
 
 function roundTrip(times: Float64Array): Uint8Array<ArrayBuffer> {
@@ -57,7 +56,7 @@ test('bytes that end early, and any others, are refused or give some numbers', (
   );
   const out = new Float64Array(40);
   for (let end = 0; end < bytes.length; end++)
-    assert.throws(() => decodeTimestamps(bytes.subarray(0, end), 0, 30, out, 0), PageFormatError);
+    assert.throws(() => decodeTimestamps(bytes.subarray(0, end), 0, 30, out, 0), ByteFormatError);
   fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 1, maxLength: 60 }),
@@ -67,7 +66,7 @@ test('bytes that end early, and any others, are refused or give some numbers', (
         try {
           assert.ok(decodeTimestamps(any, 0, count, out, 0) <= any.length);
         } catch (error) {
-          assert.ok(error instanceof PageFormatError, String(error));
+          assert.ok(error instanceof ByteFormatError, String(error));
         }
       },
     ),

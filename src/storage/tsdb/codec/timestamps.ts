@@ -2,10 +2,8 @@
  * Columns of timestamps: integers (codec/integers.ts), where a constant interval is a line and costs a header only, or
  * as they are where they are no integers. docs/formats/page.md draws both.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import { ByteCursor } from './byte_cursor.ts';
+import { ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { decodeIntegers, encodeIntegers, integerMax, planIntegers } from './integers.ts';
-import { PageFormatError } from './page_format_error.ts';
 import { decodeRaw, encodeRaw } from './raw_column.ts';
 
 const kindRaw = 0;
@@ -29,7 +27,7 @@ export function encodeTimestamps(times: Float64Array, from: number, to: number, 
 
 /**
  * Decodes `count` timestamps at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset after them.
- * Throws PageFormatError for bytes that can't be a column; what is in `out` is then undefined.
+ * Throws ByteFormatError for bytes that can't be a column; what is in `out` is then undefined.
  */
 export function decodeTimestamps(
   bytes: Uint8Array,
@@ -39,10 +37,11 @@ export function decodeTimestamps(
   outAt: number,
 ): number {
   if (count === 0) return at;
-  const cursor = new ByteCursor(bytes, at);
+  const cursor = new ByteReader(bytes);
+  cursor.seek(at);
   const kind = cursor.u8();
   if (kind === kindIntegers) decodeIntegers(cursor, count, out, outAt);
   else if (kind === kindRaw) decodeRaw(cursor, count, out, outAt);
-  else throw new PageFormatError(`kind ${kind} of timestamps is not known`);
-  return cursor.at;
+  else throw new ByteFormatError(`kind ${kind} of timestamps is not known`);
+  return cursor.offset;
 }

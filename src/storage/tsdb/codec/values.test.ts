@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ByteWriter } from '../../../lib/base/index.ts';
-import { PageFormatError } from './page_format_error.ts';
+import { ByteFormatError, ByteWriter } from '../../../lib/base/index.ts';
 import { decodeValues, encodeValues } from './values.ts';
 
 const guard = 12345.678;
@@ -122,7 +121,7 @@ test('bytes that end early are refused', () => {
     const bytes = encoded(values);
     const out = new Float64Array(values.length);
     for (let end = 0; end < bytes.length; end++) {
-      assert.throws(() => decodeValues(bytes.subarray(0, end), 0, values.length, out, 0), PageFormatError);
+      assert.throws(() => decodeValues(bytes.subarray(0, end), 0, values.length, out, 0), ByteFormatError);
     }
   }
 });
@@ -140,7 +139,7 @@ test('any other bytes are refused or give some numbers, and nothing outside is t
       try {
         assert.ok(decodeValues(bytes, 0, count, out, 1) <= bytes.length);
       } catch (error) {
-        assert.ok(error instanceof PageFormatError, String(error));
+        assert.ok(error instanceof ByteFormatError, String(error));
       }
       assert.equal(out[0], guard);
       assert.equal(out[count + 1], guard);
@@ -171,7 +170,7 @@ test('one damaged byte in a good column is refused or gives some numbers, and no
         try {
           assert.ok(decodeValues(damaged, 0, count, out, 1) <= bytes.length);
         } catch (error) {
-          assert.ok(error instanceof PageFormatError, String(error));
+          assert.ok(error instanceof ByteFormatError, String(error));
           refused++;
         }
         assert.deepEqual([out[0], out[count + 1]], [guard, guard]);
@@ -186,7 +185,7 @@ test('places after the end of a column are refused', () => {
   const refuses = (count: number, ...bytes: readonly number[]): void =>
     assert.throws(
       () => decodeValues(Uint8Array.from(bytes), 0, count, new Float64Array(9), 0),
-      PageFormatError,
+      ByteFormatError,
     );
   const accepts = (count: number, ...bytes: readonly number[]): void =>
     assert.equal(decodeValues(Uint8Array.from(bytes), 0, count, new Float64Array(9), 0), bytes.length);

@@ -2,10 +2,8 @@
  * Columns of sample values, bit for bit, in the smallest of four forms; docs/formats/page.md draws them. Only words
  * are compared and moved: a double that is NaN may change its bits on its way through a variable.
  */
-import { assert, type ByteWriter } from '../../../lib/base/index.ts';
-import { ByteCursor } from './byte_cursor.ts';
+import { assert, ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { decodeDictionary, encodeDictionary, planDictionary } from './dictionary.ts';
-import { PageFormatError } from './page_format_error.ts';
 import { decodeScaled, encodeScaled, planScaled, type ScaledPlan } from './scaled.ts';
 import { decodeXor, encodeXor, planXor, xorBytes } from './xor.ts';
 
@@ -78,11 +76,11 @@ function scaledAgain(values: Float64Array, from: number, to: number): ScaledPlan
   return plan;
 }
 
-const reused = new ByteCursor(new Uint8Array(0), 0);
+const reused = new ByteReader(new Uint8Array(0));
 
 /**
  * Decodes `count` values at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset after them. Throws
- * PageFormatError for bytes that can't be a column; what is in `out` is then undefined. `outWords` are all words of
+ * ByteFormatError for bytes that can't be a column; what is in `out` is then undefined. `outWords` are all words of
  * `out`, for callers that decode many columns into one.
  */
 export function decodeValues(
@@ -98,19 +96,19 @@ export function decodeValues(
   const kind = cursor.u8();
   if (kind === kindScaled) {
     decodeScaled(cursor, count, out, outAt);
-    return cursor.at;
+    return cursor.offset;
   }
   const words = outWords ?? wordsOf(out, 0, out.length);
   if (kind === kindXor) decodeXor(cursor, count, words, outAt * 2);
   else if (kind === kindDictionary) decodeDictionary(cursor, count, out, outAt, words);
   else if (kind === kindConstant) decodeConstant(cursor, count, words, outAt * 2);
-  else throw new PageFormatError(`kind ${kind} of values is not known`);
-  return cursor.at;
+  else throw new ByteFormatError(`kind ${kind} of values is not known`);
+  return cursor.offset;
 }
 
-function decodeConstant(cursor: ByteCursor, count: number, words: Uint32Array, at: number): void {
-  const low = cursor.word();
-  const high = cursor.word();
+function decodeConstant(cursor: ByteReader, count: number, words: Uint32Array, at: number): void {
+  const low = cursor.u32();
+  const high = cursor.u32();
   for (let i = at; i < at + count * 2; i += 2) {
     words[i] = low;
     words[i + 1] = high;

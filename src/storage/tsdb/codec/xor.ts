@@ -3,8 +3,7 @@
  * VLDB 2015), but in byte planes instead of bit strings, and planes that are zero throughout left out. Noise in the
  * mantissa then stays in its planes, and zstd sees the calm ones.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
-import type { ByteCursor } from './byte_cursor.ts';
+import type { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 
 /** Which of the eight bytes of a double differ from those of the one before, anywhere: bit 0 is the lowest byte. */
 export function planXor(words: Uint32Array, count: number): number {
@@ -91,17 +90,17 @@ function encodeWords(words: Uint32Array, count: number, word: number, out: ByteW
 }
 
 /** Reads `count` doubles, at least one, into pairs of words from `words[at]` on. */
-export function decodeXor(cursor: ByteCursor, count: number, words: Uint32Array, at: number): void {
+export function decodeXor(cursor: ByteReader, count: number, words: Uint32Array, at: number): void {
   const mask = cursor.u8();
-  words[at] = cursor.word();
-  words[at + 1] = cursor.word();
+  words[at] = cursor.u32();
+  words[at + 1] = cursor.u32();
   decodeWords(cursor, count, mask & 0xf, words, at);
   decodeWords(cursor, count, mask >> 4, words, at + 1);
 }
 
 /** The low or the high words, from `words[word]` on every second one. A plane that is left out reads some byte and masks all of it. */
 function decodeWords(
-  cursor: ByteCursor,
+  cursor: ByteReader,
   count: number,
   mask: number,
   words: Uint32Array,
@@ -114,10 +113,10 @@ function decodeWords(
   }
   const { bytes } = cursor;
   const rest = count - 1;
-  const at0 = mask & 1 ? cursor.take(rest) : 0;
-  const at1 = mask & 2 ? cursor.take(rest) : 0;
-  const at2 = mask & 4 ? cursor.take(rest) : 0;
-  const at3 = mask & 8 ? cursor.take(rest) : 0;
+  const at0 = mask & 1 ? cursor.skip(rest) : 0;
+  const at1 = mask & 2 ? cursor.skip(rest) : 0;
+  const at2 = mask & 4 ? cursor.skip(rest) : 0;
+  const at3 = mask & 8 ? cursor.skip(rest) : 0;
   const keep =
     (mask & 1 ? 0xff : 0) | (mask & 2 ? 0xff00 : 0) | (mask & 4 ? 0xff0000 : 0) | (mask & 8 ? 0xff000000 : 0);
   for (let i = 0; i < rest; i++) {

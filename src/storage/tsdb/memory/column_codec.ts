@@ -2,7 +2,6 @@
 import { ByteFormatError, type ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import { HistogramColumn } from '../../../lib/model/index.ts';
 import { chunkSamplesMax, decodeHistogramChunk, encodeHistogramChunk } from '../codec/histogram_chunk.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues, encodeValues } from '../codec/values.ts';
 import type { SampleColumn } from './sample_column.ts';
@@ -32,19 +31,15 @@ export function readColumn(reader: ByteReader, into: SampleColumn): void {
     throw new ByteFormatError(`too few bytes for ${count} samples`);
   into.clear();
   into.reserve(count);
-  try {
-    for (let index = 0; index < count; index += chunkSamplesMax) {
-      const length = Math.min(chunkSamplesMax, count - index);
-      const bytes = reader.block();
-      let at = decodeTimestamps(bytes, 0, length, into.times, index);
-      at = decodeValues(bytes, at, length, into.epochs, index);
-      at = decodeValues(bytes, at, length, into.values, index, into.words);
-      if (at === bytes.length) continue;
-      into.histograms ??= new HistogramColumn(count);
-      decodeHistogramChunk(bytes.subarray(at), { column: into.histograms, index, from: 0, to: length });
-    }
-  } catch (cause) {
-    throw cause instanceof PageFormatError ? new ByteFormatError(cause.message, { cause }) : cause;
+  for (let index = 0; index < count; index += chunkSamplesMax) {
+    const length = Math.min(chunkSamplesMax, count - index);
+    const bytes = reader.block();
+    let at = decodeTimestamps(bytes, 0, length, into.times, index);
+    at = decodeValues(bytes, at, length, into.epochs, index);
+    at = decodeValues(bytes, at, length, into.values, index, into.words);
+    if (at === bytes.length) continue;
+    into.histograms ??= new HistogramColumn(count);
+    decodeHistogramChunk(bytes.subarray(at), { column: into.histograms, index, from: 0, to: length });
   }
   into.count = count;
 }

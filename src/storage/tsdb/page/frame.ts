@@ -1,7 +1,6 @@
 /** The frame of a page: its header, its checksum and its body's compression. docs/formats/page.md draws it. */
 import { constants, crc32, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
-import { assert } from '../../../lib/base/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
+import { assert, ByteFormatError } from '../../../lib/base/index.ts';
 import {
   bodyBytesAt,
   bodyBytesMax,
@@ -58,15 +57,15 @@ export function packFrame(
   return page;
 }
 
-/** The body is a view of `bytes` where it is not compressed. Throws PageFormatError for what `packFrame` did not write. */
+/** The body is a view of `bytes` where it is not compressed. Throws ByteFormatError for what `packFrame` did not write. */
 export function openFrame(bytes: Uint8Array): PageFrame {
-  if (bytes.length < headerBytes) throw new PageFormatError(`${bytes.length} bytes are too few for a page`);
+  if (bytes.length < headerBytes) throw new ByteFormatError(`${bytes.length} bytes are too few for a page`);
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (view.getUint32(0, true) !== pageMagic) throw new PageFormatError('not a page');
+  if (view.getUint32(0, true) !== pageMagic) throw new ByteFormatError('not a page');
   const version = view.getUint8(versionAt);
   if (directoryColumns[version] === undefined)
-    throw new PageFormatError(`page version ${version} is not known`);
-  if (view.getUint32(checksumAt, true) !== checksumOf(bytes)) throw new PageFormatError('checksum mismatch');
+    throw new ByteFormatError(`page version ${version} is not known`);
+  if (view.getUint32(checksumAt, true) !== checksumOf(bytes)) throw new ByteFormatError('checksum mismatch');
   const bodyBytes = view.getUint32(bodyBytesAt, true);
   const body = unpack(view.getUint8(compressionAt), bytes.subarray(headerBytes), bodyBytes);
   const timesPages = view.getUint16(timesPagesAt, true);
@@ -78,7 +77,7 @@ function checksumOf(page: Uint8Array): number {
 }
 
 function unpack(compression: number, stored: Uint8Array, bodyBytes: number): Uint8Array {
-  if (bodyBytes > bodyBytesMax) throw new PageFormatError(`page of ${bodyBytes} bytes is too large`);
+  if (bodyBytes > bodyBytesMax) throw new ByteFormatError(`page of ${bodyBytes} bytes is too large`);
   let body: Uint8Array;
   if (compression === compressionNone) body = stored;
   else if (compression === compressionZstd) {
@@ -87,10 +86,10 @@ function unpack(compression: number, stored: Uint8Array, bodyBytes: number): Uin
     try {
       body = zstdDecompressSync(stored, { maxOutputLength: Math.max(bodyBytes, 1), chunkSize });
     } catch (cause) {
-      throw new PageFormatError('page does not decompress', { cause });
+      throw new ByteFormatError('page does not decompress', { cause });
     }
-  } else throw new PageFormatError(`page compression ${compression} is not known`);
+  } else throw new ByteFormatError(`page compression ${compression} is not known`);
   if (body.length !== bodyBytes)
-    throw new PageFormatError(`page body has ${body.length} bytes, not ${bodyBytes}`);
+    throw new ByteFormatError(`page body has ${body.length} bytes, not ${bodyBytes}`);
   return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
 }

@@ -12,7 +12,6 @@ import {
   encodeHistogramChunk,
   type HistogramRead,
 } from '../codec/histogram_chunk.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { histogramsVersion } from './layout.ts';
 
 /** Only the samples `[from, to)` are needed. The others may come as floats. */
@@ -42,7 +41,7 @@ function hasExactLayouts({ matrices, flags }: HistogramColumn): boolean {
   );
 }
 
-/** Throws PageFormatError. */
+/** Throws ByteFormatError. */
 export function decodeHistograms(
   bytes: Uint8Array,
   version: number,
@@ -62,6 +61,6 @@ export function decodeHistograms(
     return column;
   } catch (cause) {
     if (!(cause instanceof ByteFormatError)) throw cause;
-    throw new PageFormatError(`histograms: ${cause.message}`, { cause });
+    throw new ByteFormatError(`histograms: ${cause.message}`, { cause });
   }
 }

@@ -3,8 +3,8 @@ import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { crc32, zstdDecompressSync } from 'node:zlib';
 import fc from 'fast-check';
+import { ByteFormatError } from '../../../lib/base/index.ts';
 import { CounterResetHint, FloatHistogram, HistogramColumn, type Points } from '../../../lib/model/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { openPage, type Page } from './page.ts';
 import { PageBuilder } from './page_builder.ts';
 import { SharedTimes } from './shared_times.ts';
@@ -146,8 +146,8 @@ test('columns of times that come again in a later page are stored once for all p
   }
   // Series of one target have one array.
   assert.equal(opened[2]?.times(1, columns), opened[3]?.times(1, columns));
-  assert.throws(() => opened[2]?.times(1, new TimesColumns()), PageFormatError);
-  assert.throws(() => openTimesPage(pages[0] ?? bytes), PageFormatError);
+  assert.throws(() => opened[2]?.times(1, new TimesColumns()), ByteFormatError);
+  assert.throws(() => openTimesPage(pages[0] ?? bytes), ByteFormatError);
 });
 
 test('shared columns of equal bytes and different lengths, or of equal checksums, are not taken for each other', () => {
@@ -223,10 +223,10 @@ test('any changed, missing or added byte of a page is noticed', () => {
   for (let at = 0; at < bytes.length; at++) {
     const damaged = bytes.slice();
     damaged[at] = (damaged[at] ?? 0) ^ 0x20;
-    assert.throws(() => openPage(damaged), PageFormatError, `byte ${at}`);
-    assert.throws(() => openPage(bytes.subarray(0, at)), PageFormatError);
+    assert.throws(() => openPage(damaged), ByteFormatError, `byte ${at}`);
+    assert.throws(() => openPage(bytes.subarray(0, at)), ByteFormatError);
   }
-  assert.throws(() => openPage(Uint8Array.of(...bytes, 0)), PageFormatError);
+  assert.throws(() => openPage(Uint8Array.of(...bytes, 0)), ByteFormatError);
 });
 
 /** A series for each form of times and values. */
@@ -368,7 +368,7 @@ test('a damaged body under a right checksum is refused or gives some numbers', (
         columns.add(0, openTimesPage(timesPage));
         for (let i = 0; i < page.count; i++) read(page, i, columns);
       } catch (error) {
-        assert.ok(error instanceof PageFormatError, String(error));
+        assert.ok(error instanceof ByteFormatError, String(error));
         refused++;
       }
       bytes[at] = before;

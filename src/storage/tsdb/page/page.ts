@@ -2,8 +2,8 @@
  * Reads a page, docs/formats/page.md. Opening checks everything that can be checked without decoding a column, so that
  * damage anywhere is found before the first sample is given out.
  */
+import { ByteFormatError } from '../../../lib/base/index.ts';
 import type { HistogramColumn } from '../../../lib/model/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
 import { openFrame, type PageFrame } from './frame.ts';
@@ -94,7 +94,7 @@ export class Page {
 
   /**
    * The times of series `i`, in an array of `take` that other series may share. Throws
-   * PageFormatError.
+   * ByteFormatError.
    */
   times(
     i: number,
@@ -109,16 +109,16 @@ export class Page {
       return column;
     }
     const page = this.timesPages[(place - sharedFlag) >>> sharedOffsetBits];
-    if (page === undefined) throw new PageFormatError(`series ${i} refers to no page of times`);
+    if (page === undefined) throw new ByteFormatError(`series ${i} refers to no page of times`);
     return shared.column(page.number, place & sharedOffsetMax, samples, take);
   }
 
-  /** Puts the values of series `i` at `out[at]` on; 0 where there is a histogram. Throws PageFormatError. */
+  /** Puts the values of series `i` at `out[at]` on; 0 where there is a histogram. Throws ByteFormatError. */
   values(i: number, out: Float64Array, at: number): void {
     decodeValues(this.#body, this.#entry(Column.Values, i), this.samples(i), out, at);
   }
 
-  /** Undefined when all samples are floats. Throws PageFormatError. */
+  /** Undefined when all samples are floats. Throws ByteFormatError. */
   histograms(
     i: number,
     range: HistogramRange = { from: 0, to: this.samples(i) },
@@ -129,7 +129,7 @@ export class Page {
       : decodeHistograms(this.#body.subarray(at), this.#version, this.samples(i), range);
   }
 
-  /** In ms, 0 where unknown; undefined when all are. Throws PageFormatError. */
+  /** In ms, 0 where unknown; undefined when all are. Throws ByteFormatError. */
   startTimes(i: number): Float64Array | undefined {
     return this.#integers(Column.StartTimes, i);
   }
@@ -139,12 +139,12 @@ export class Page {
     return this.#entry(Column.Epochs, i);
   }
 
-  /** The epoch of each sample; undefined when all have the block's. Throws PageFormatError. */
+  /** The epoch of each sample; undefined when all have the block's. Throws ByteFormatError. */
   epochs(i: number): Float64Array | undefined {
     return this.#integers(Column.Epochs, i);
   }
 
-  /** Given all times and values of series `i`. Throws PageFormatError. */
+  /** Given all times and values of series `i`. Throws ByteFormatError. */
   summaries(i: number, times: Float64Array, values: Float64Array): Float64Array | undefined {
     const at = this.#entry(Column.Summaries, i);
     return at === 0 ? undefined : decodeSummaries(this.#body, at, times, values);
@@ -168,7 +168,7 @@ export class Page {
 
 /**
  * Opens a page that `PageBuilder.finish` wrote; where it is not compressed its body stays a view of `bytes`, which must
- * not change after. Throws PageFormatError for anything else.
+ * not change after. Throws ByteFormatError for anything else.
  */
 export function openPage(bytes: Uint8Array): Page {
   const frame = openFrame(bytes);
@@ -177,7 +177,7 @@ export function openPage(bytes: Uint8Array): Page {
   const tableAt = series * columns * 4;
   const blocksAt = tableAt + timesPages * timesPageBytes;
   if (series > pageSeriesMax || timesPages > timesPagesMax || blocksAt > body.length)
-    throw new PageFormatError(`page of ${body.length} bytes has no directory of ${series} series`);
+    throw new ByteFormatError(`page of ${body.length} bytes has no directory of ${series} series`);
   // Copies, for the body need not be aligned.
   const directory = new Uint32Array(series * columns);
   new Uint8Array(directory.buffer).set(body.subarray(0, tableAt));
@@ -205,9 +205,9 @@ function checkDirectory(
   for (let i = 0; i < series; i++) {
     const ordinal = directory[i] ?? 0;
     const samples = directory[series + i] ?? 0;
-    if (ordinal <= previous) throw new PageFormatError(`ordinal ${ordinal} follows ${previous}`);
+    if (ordinal <= previous) throw new ByteFormatError(`ordinal ${ordinal} follows ${previous}`);
     if (samples === 0 || samples > seriesSamplesMax)
-      throw new PageFormatError(`series ${ordinal} has ${samples} samples`);
+      throw new ByteFormatError(`series ${ordinal} has ${samples} samples`);
     previous = ordinal;
     for (let column: number = Column.Times; column < columns; column++) {
       const at = directory[column * series + i] ?? 0;
@@ -216,7 +216,7 @@ function checkDirectory(
       const isThere = isShared
         ? (at - sharedFlag) >>> sharedOffsetBits < timesPages
         : at >= blocksAt && at < bodyBytes;
-      if (!isThere) throw new PageFormatError(`series ${ordinal} has a block at ${at} of ${bodyBytes}`);
+      if (!isThere) throw new ByteFormatError(`series ${ordinal} has a block at ${at} of ${bodyBytes}`);
     }
   }
 }

@@ -2,9 +2,8 @@
  * The summaries of one series in a page, docs/formats/page.md. Each field is a column of values. Where a series has few
  * decimals, its sums and extremes are stored as integer differences from what its points predict, which for a counter is little.
  */
-import type { ByteWriter } from '../../../lib/base/index.ts';
+import { ByteFormatError, type ByteWriter } from '../../../lib/base/index.ts';
 import { Summary, summaryFields } from '../../../lib/model/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { decodeValues, encodeValues } from '../codec/values.ts';
 
 const decimalsMax = 12;
@@ -31,7 +30,7 @@ export function encodeSummaries(chunk: Chunk, out: ByteWriter): void {
     encodeValues(columns, field * count, (field + 1) * count, out);
 }
 
-/** Throws PageFormatError. */
+/** Throws ByteFormatError. */
 export function decodeSummaries(
   bytes: Uint8Array,
   offset: number,
@@ -51,7 +50,7 @@ export function decodeSummaries(
       samples >= 2 &&
       (summaries[row + Summary.SpanMs] as number) > 0 &&
       (summaries[row + Summary.ResolutionMs] as number) > 0;
-    if (samples !== 0 && !isValid) throw new PageFormatError(`a summary of ${samples} samples is invalid`);
+    if (samples !== 0 && !isValid) throw new ByteFormatError(`a summary of ${samples} samples is invalid`);
   }
   return summaries;
 }

@@ -2,7 +2,7 @@
  * Columns of times as one reader decodes them: each block once, however many series have it, so that the columns of a
  * target's series are one array. Holds the pages of times that the reader has opened.
  */
-import { PageFormatError } from '../codec/page_format_error.ts';
+import { ByteFormatError } from '../../../lib/base/index.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { openFrame } from './frame.ts';
 import { sharedOffsetBits } from './layout.ts';
@@ -10,10 +10,10 @@ import { sharedOffsetBits } from './layout.ts';
 /** Decoded columns that are held for series to come. */
 const heldBytesMax: number = 16 * 2 ** 20;
 
-/** The body of a page of times. Throws PageFormatError. */
+/** The body of a page of times. Throws ByteFormatError. */
 export function openTimesPage(bytes: Uint8Array): Uint8Array {
   const { body, series } = openFrame(bytes);
-  if (series !== 0) throw new PageFormatError(`a page of ${series} series is none of times`);
+  if (series !== 0) throw new ByteFormatError(`a page of ${series} series is none of times`);
   return body;
 }
 
@@ -31,7 +31,7 @@ export class TimesColumns {
     this.#pages.set(page, body);
   }
 
-  /** The column at that offset of an added page, not to be changed. Throws PageFormatError. */
+  /** The column at that offset of an added page, not to be changed. Throws ByteFormatError. */
   column(
     page: number,
     offset: number,
@@ -43,7 +43,7 @@ export class TimesColumns {
     // The bytes of a steady interval are the same for any number of samples.
     if (held !== undefined && held.length === samples) return held;
     const body = this.#pages.get(page);
-    if (body === undefined) throw new PageFormatError(`page of times ${page} is not there`);
+    if (body === undefined) throw new ByteFormatError(`page of times ${page} is not there`);
     const column = take(samples);
     decodeTimestamps(body, offset, samples, column, 0);
     this.#heldBytes += column.byteLength;

@@ -5,7 +5,7 @@
  * Reads take the head and the list of blocks in one synchronous step.
  */
 
-import { assert, delay, type Pace, pooledCopy } from '../../../lib/base/index.ts';
+import { assert, delay, inSlices, type Pace, pooledCopy } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
 import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
@@ -324,11 +324,7 @@ export class TsdbShard implements ShardStore {
 
   async cardinality(topMax: number): Promise<Cardinality> {
     const steps = this.#deps.head.cardinality([this.shard], topMax);
-    const pace = this.#pace();
-    for (let step = steps.next(); ; step = steps.next()) {
-      if (step.done === true) return step.value;
-      await pace.pauseIfDue();
-    }
+    return inSlices(steps, this.#pace());
   }
 
   stats(): ShardStats {

@@ -7,7 +7,6 @@ import {
   seededRandom,
 } from '../../../lib/base/index.ts';
 import { HistogramColumn, PackedHistograms } from '../../../lib/model/index.ts';
-import { PageFormatError } from '../codec/page_format_error.ts';
 import { HistogramSamples } from '../memory/histogram_samples.ts';
 import { decodeHistograms, encodeHistograms } from '../page/histograms.ts';
 import { histogramsVersion } from '../page/layout.ts';
@@ -30,7 +29,7 @@ export function fuzzHistograms(seed: number, rounds: number): number {
     try {
       return decode();
     } catch (error) {
-      if (!(error instanceof ByteFormatError || error instanceof PageFormatError)) throw error;
+      if (!(error instanceof ByteFormatError)) throw error;
       refused++;
       return undefined;
     }

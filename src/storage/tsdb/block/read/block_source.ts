@@ -5,7 +5,6 @@
 import { crc32 } from 'node:zlib';
 import { assert, ByteFormatError, errorText } from '../../../../lib/base/index.ts';
 import type { Share } from '../../../../lib/model/index.ts';
-import { PageFormatError } from '../../codec/page_format_error.ts';
 import { BlockError, damaged, unreadable } from '../errors.ts';
 import { type BlockHeader, type ChunkSection, sectionsOfChunks } from '../format/block_header.ts';
 import { type BlockKind, KeyKind, timesPagesFrom } from '../format/keys.ts';
@@ -192,7 +191,7 @@ export class BlockSource {
   ): Promise<T[]> {
     const read = (items: readonly Item[]): Promise<(Sized<T> | Error)[]> =>
       this.#read(KeyKind.Page, items, (bytes, { number, crc }) => {
-        if (crc32(bytes) !== crc) throw new PageFormatError('it is not the one that was written');
+        if (crc32(bytes) !== crc) throw new ByteFormatError('it is not the one that was written');
         // An uncompressed page is a view of its bytes, which would keep its neighbours in memory.
         return parse(isKept && bytes.length < bytes.buffer.byteLength ? bytes.slice() : bytes, number);
       });
@@ -275,8 +274,7 @@ export function trusting<T>(what: string, run: () => T): T {
   try {
     return run();
   } catch (cause) {
-    if (cause instanceof ByteFormatError || cause instanceof PageFormatError)
-      throw damaged(what, 'it contradicts itself', cause);
+    if (cause instanceof ByteFormatError) throw damaged(what, 'it contradicts itself', cause);
     throw cause;
   }
 }

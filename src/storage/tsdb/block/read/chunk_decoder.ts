@@ -48,7 +48,7 @@ export class ChunkDecoder {
     this.#arena = arena;
   }
 
-  /** Undefined if the page has no wanted sample of the series. Throws PageFormatError. */
+  /** Undefined if the page has no wanted sample of the series. Throws ByteFormatError. */
   read({ ordinal, labels }: SeriesInfo): SeriesPart | undefined {
     const page = this.#page;
     const i = page.find(ordinal);

@@ -201,15 +201,9 @@ export async function sortedBy<T>(
   pace: Pace,
 ): Promise<T[]> {
   for (let i = 1; i < items.length; i++) {
-    if (compare(items[i - 1] as T, items[i] as T) > 0) return sortPaced(items, compare, pace);
+    if (compare(items[i - 1] as T, items[i] as T) > 0)
+      return inSlices(sortInSteps([...items], compare), pace);
     if (i % stepsAtOnce === 0) await pace.pauseIfDue();
   }
   return [...items];
-}
-
-async function sortPaced<T>(items: readonly T[], compare: (a: T, b: T) => number, pace: Pace): Promise<T[]> {
-  const sorting = sortInSteps([...items], compare);
-  let step = sorting.next();
-  for (; step.done !== true; step = sorting.next()) await pace.pauseIfDue();
-  return step.value;
 }

@@ -4,7 +4,6 @@
  * costs nothing and dropping one is deleting a key range.
  */
 
-import type { TimedWrites } from '../../../../lib/base/index.ts';
 import {
   AssertionError,
   assert,
@@ -12,9 +11,11 @@ import {
   type Clock,
   errorText,
   Gate,
+  inSlices,
   nextTurn,
   systemClock,
   systemRandom,
+  type TimedWrites,
 } from '../../../../lib/base/index.ts';
 import { formatDuration, PastChanges, SymbolTable } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
@@ -438,11 +439,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality> {
     const steps = this.#head.cardinality(shards, topMax);
-    const pace = storagePace(this.#clock, this.#blockDeps.breathe);
-    for (let step = steps.next(); ; step = steps.next()) {
-      if (step.done === true) return step.value;
-      await pace.pauseIfDue();
-    }
+    return inSlices(steps, storagePace(this.#clock, this.#blockDeps.breathe));
   }
 
   eachActiveSeries(request: ActiveSeriesRequest): Promise<void> {
