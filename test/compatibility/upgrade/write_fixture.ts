@@ -54,7 +54,9 @@ import {
   splitNames,
   startSplitCluster,
 } from './split_fixture.ts';
+import { teamNames } from './team_fixture.ts';
 import { writeHistogramCluster } from './write_histograms.ts';
+import { writeTeamCluster } from './write_teams.ts';
 
 const stepsPerBatch = 20;
 
@@ -185,6 +187,7 @@ async function writeSplitCluster(nodes: TestNodes, { flag }: Receiver): Promise<
 test(`release ${release.version} writes its fixture`, async (context) => {
   const nodes = new TestNodes(context);
   const receiver = await startReceiver(context, nodes);
+  await writeTeamCluster(context, nodes, program);
   await Promise.all([writeHistogramCluster(nodes, program), writeGapNode(nodes)]);
   await Promise.all([
     writeSingleNodes(nodes, receiver),
@@ -204,5 +207,6 @@ test(`release ${release.version} writes its fixture`, async (context) => {
     histogramBucket,
     resultsFile,
   );
+  contents.push(...teamNames, backupOf(teamNames[0]));
   execFileSync('tar', ['-czf', archive, '--exclude=LOG*', '-C', nodes.directory, ...contents]);
 });

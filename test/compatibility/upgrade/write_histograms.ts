@@ -30,7 +30,7 @@ async function writePeriod(node: TestNode, period: Period): Promise<void> {
 }
 
 /** A node writes no snapshot below 16 million samples, so the release's own store is opened with a lower threshold. */
-async function writeHeadSnapshot({ data }: TestNode, program: string): Promise<void> {
+export async function writeHeadSnapshot({ data }: TestNode, program: string): Promise<void> {
   const tsdb: typeof import('../../../src/storage/tsdb/index.ts') = await import(
     join(program, '../../src/storage/tsdb/index.ts')
   );
