@@ -14,6 +14,7 @@ import {
   type DispatcherEffect,
   type DispatcherOptions,
   defaultStartDelayMs,
+  type LateSend,
   type NotificationLog,
   type NotificationRecord,
   type NotifyFailure,
@@ -65,6 +66,8 @@ export type AlertLeaderMessage =
   | { readonly type: 'silences' }
   /** The outcome of a notification that was sent without a quorum. */
   | { readonly type: 'told'; readonly outcome: Outcome; readonly replyTo: ReplyTo<void> }
+  /** Requires cluster version 0.7. */
+  | { readonly type: 'sentLate'; readonly sends: readonly LateSend[]; readonly replyTo: ReplyTo<void> }
   /** A former leader still has the requests of these intents in flight. */
   | { readonly type: 'stillSending'; readonly keys: readonly string[]; readonly replyTo: ReplyTo<void> }
   | { readonly type: 'tick' }
@@ -85,6 +88,7 @@ export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessage
   'ticket',
   'alerts',
   'told',
+  'sentLate',
   'stillSending',
   'view',
 ]);
@@ -196,6 +200,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       case 'told':
         this.#step({ kind: 'told', outcome: message.outcome }, context);
         this.#step({ kind: 'tick' }, context);
+        message.replyTo.ok(undefined);
+        break;
+      case 'sentLate':
+        for (const send of message.sends) this.#step({ kind: 'sentLate', send }, context);
         message.replyTo.ok(undefined);
         break;
       case 'stillSending':

@@ -56,6 +56,7 @@ class World {
       link: new NodeLink(system, { ...transport, request }, id),
       cluster: fakeCluster({
         nodeId: id,
+        members: { hasVersion: () => true },
         shards: { table: () => undefined, standIn: () => this.standIn },
         raft: {
           isFrozen: false,

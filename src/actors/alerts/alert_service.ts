@@ -10,6 +10,7 @@ import {
   type AlertmanagerConfig,
   type AlertmanagerMetrics,
   entryRetentionMs,
+  type LateSend,
   markShadow,
   Notifiers,
   type NotifiersDeps,
@@ -40,6 +41,7 @@ import {
   type Problem,
   type Random,
   retry,
+  type Timer,
 } from '../../lib/base/index.ts';
 import {
   type ActorRef,
@@ -67,12 +69,14 @@ const stopOutcomesMs = 3_000;
 const stopPollMs = 20;
 /** Longer than the default `group_interval`, after which a failed notification is tried again. */
 const failureListedMs = 15 * 60_000;
+/** How long a request may take once its integration has been edited. The old URL may never respond. */
+const editedGraceMs = 2_000;
 const leaderName = 'alert-leader';
 
 export interface AlertServiceDeps {
   readonly system: ActorSystem;
   readonly link: NodeLink;
-  readonly cluster: ClusterParts<'admin' | 'events' | 'nodeId' | 'raft' | 'shards'>;
+  readonly cluster: ClusterParts<'admin' | 'events' | 'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'onChange'>;
   readonly teamHosts?: NotifiersDeps['teamHosts'];
   readonly peers?: PeerAttempts;
@@ -116,6 +120,8 @@ export class AlertService {
   #term: NotifierTerm | undefined;
   /** The current term, and former ones with requests in flight. */
   readonly #terms = new Set<NotifierTerm>();
+  /** One for each notification under way. */
+  readonly #reloadListeners = new Set<() => void>();
   #leaderChecks = 0;
   #isStopping = false;
   #isStopped = false;
@@ -132,6 +138,7 @@ export class AlertService {
     this.#handoff = new LeaderHandoff({
       hasLeader: () => !this.#isStopped && deps.cluster.raft.leader() !== undefined,
       sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
+      sendLate: (sends) => this.#askNotifier((replyTo) => ({ type: 'sentLate', sends, replyTo })),
       sendAlerts: (alerts, consumer) =>
         this.#askNotifier((replyTo) => ({
           type: 'alerts',
@@ -143,7 +150,7 @@ export class AlertService {
       clock: deps.clock,
       log: deps.log,
     });
-    deps.peers?.serve(() => (this.#isStopping || deps.isShadow ? undefined : this.#dispatching?.notifiers));
+    deps.peers?.serve(() => (this.#isStopping || deps.isShadow ? undefined : this.#dispatching?.notifiers), (send) => this.#reportLate([send]));
     deps.quorum.onChange(() => this.#follow());
     deps.link.registerCodec(alertLeaderKind, alertLeaderMessages);
     deps.cluster.events.subscribe({
@@ -250,6 +257,7 @@ export class AlertService {
       .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
     if (config !== undefined && this.#actor !== undefined) this.#actor.tell({ type: 'config', config });
     else this.#reconcile();
+    for (const listener of this.#reloadListeners) listener();
     if (before === undefined) void this.#checkLeader();
   }
 
@@ -294,6 +302,7 @@ export class AlertService {
       history: this.history,
       send: (request, signal, retries) =>
         this.#deps.notify?.(request, signal) ?? this.#deliver(request, signal, retries),
+      reportLate: (sends) => this.#reportLate(sends),
       holdIntents: (keys) => this.#holdIntents(keys),
       // The next leader may run without --shadow, and must not mistake these outcomes for deliveries.
       handOff: (outcomes, alerts) => this.#handoff.add(this.#deps.isShadow === true ? [] : outcomes, alerts),
@@ -338,7 +347,7 @@ export class AlertService {
       this.#failures.failed(destination, message, true);
       retries.onRetry(message);
     };
-    const failure = await this.#send(request, signal, { ...retries, onRetry });
+    const failure = await this.#untilEdited(request, (edited) => this.#send(request, AbortSignal.any([signal, edited]), { ...retries, onRetry }));
     if (failure === undefined) this.#failures.succeeded(destination);
     else if (failure.reason !== 'contextCanceled') this.#failures.failed(destination, failure.message);
     return failure;
@@ -359,7 +368,24 @@ export class AlertService {
     return [...failing, ...(this.#dispatching?.notifiers.problems(this.#deps.cluster.nodeId) ?? [])];
   }
 
-  /** Retries continue across a reload. If the reload changed the integration, the group's next flush decides. */
+  async #untilEdited<T>({ intent }: NotifyRequest, send: (edited: AbortSignal) => Promise<T>): Promise<T> {
+    const { clock } = this.#deps;
+    const [edited, graceEndMs] = [new AbortController(), clock.monotonicMs() + editedGraceMs];
+    let timer: Timer | undefined;
+    const onReload = (): void => {
+      if (this.#dispatching?.notifiers.has(intent) !== false) return;
+      timer ??= clock.after(Math.max(0, graceEndMs - clock.monotonicMs()), () => edited.abort());
+    };
+    this.#reloadListeners.add(onReload);
+    try {
+      return await send(edited.signal);
+    } finally {
+      timer?.cancel();
+      this.#reloadListeners.delete(onReload);
+    }
+  }
+
+  /** Retries continue across a reload. If the reload changed the integration, the dispatcher flushes the group again. */
   async #send(
     request: NotifyRequest,
     signal: AbortSignal,
@@ -372,6 +398,11 @@ export class AlertService {
       if (failure?.reason !== 'contextCanceled' || signal.aborted || retries.stop.aborted) return failure;
       if (reloaded === notifiers || reloaded?.has(request.intent) !== true) return failure;
     }
+  }
+
+  #reportLate(sends: readonly LateSend[]): void {
+    const { cluster, isShadow } = this.#deps;
+    if (isShadow !== true && cluster.members.hasVersion('0.7')) this.#handoff.addLate(sends);
   }
 
   #holdIntents(keys: readonly string[]): Promise<boolean> {

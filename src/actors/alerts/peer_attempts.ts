@@ -1,5 +1,7 @@
 /** Carries single attempts at a notification to other nodes, and makes those of other nodes. The leader decides and records. */
 import {
+  type LateSend,
+  lateSend,
   type Notifiers,
   NotifyError,
   type NotifyPeers,
@@ -85,7 +87,7 @@ export class PeerAttempts implements NotifyPeers {
   }
 
   /** `notifiers` returns undefined while this node must not send. */
-  serve(notifiers: () => Notifiers | undefined): void {
+  serve(notifiers: () => Notifiers | undefined, reportLate: (send: LateSend) => void): void {
     const { calls, clock } = this.#deps;
     calls.handle(attemptCall, async ({ request, sentAtMs }, { signal }) => {
       const { receiverData = {} } = request;
@@ -103,6 +105,7 @@ export class PeerAttempts implements NotifyPeers {
         };
       } finally {
         this.#serving--;
+        if (clock.nowMs() - sentAtMs > startWithinMs) reportLate(lateSend(request.intent, clock.nowMs()));
       }
     });
   }

@@ -23,6 +23,7 @@ import {
 import { FlushSchedule } from './flush_schedule.ts';
 import { GroupTable, groupsMax } from './group_table.ts';
 import { InheritedIntents } from './inherited_intents.ts';
+import { correctionOf, type LateSend, spans } from './late_sends.ts';
 import { type LoggedIntegration, withLogKeys } from './log_slots.ts';
 import type { AlertmanagerMetrics } from './metrics.ts';
 import { Muting } from './muting.ts';
@@ -91,6 +92,8 @@ interface InFlight {
   /** The group that began it. Undefined if another leader began it. */
   readonly groupId: string | undefined;
   phase: Phase;
+  /** Reported meanwhile, and compared with the outcome. */
+  lateSends?: LateSend[];
 }
 
 export class Dispatcher {
@@ -196,12 +199,13 @@ export class Dispatcher {
         this.#muting.setSilences(event.silences);
         return [];
       case 'committed':
-        return this.#committed(event.record);
+        return this.#committed(event.record, nowMs);
       case 'commitFailed':
         return this.#commitFailed(event.record, nowMs);
       case 'told':
-        this.#told(event.outcome);
-        return [];
+        return this.#told(event.outcome, nowMs);
+      case 'sentLate':
+        return this.#sentLate(event.send, nowMs);
       case 'stillSending':
         this.#inherited.postpone(event.keys, nowMs);
         return [];
@@ -441,11 +445,10 @@ export class Dispatcher {
     return this.#uncommitted.entry(integrationId(target)) ?? this.#options.log.entry(target);
   }
 
-  #committed(record: NotificationRecord): DispatcherEffect[] {
+  #committed(record: NotificationRecord, nowMs: number): DispatcherEffect[] {
     if (record.kind === 'outcome') {
       this.#uncommitted.delete(record.key);
-      this.#conclude(record.key, isComplete(record));
-      return [];
+      return this.#conclude(record.key, isComplete(record), nowMs);
     }
     this.#starting.delete(record.intent.key);
     const flight = this.#inFlight.get(record.intent.key);
@@ -483,11 +486,11 @@ export class Dispatcher {
       const begun = this.#inFlight.get(record.key)?.request.intent;
       const intent = begun ?? record.entry;
       if (intent !== undefined) this.#uncommitted.keep(integrationId(intent), record);
-      this.#conclude(record.key, isComplete(record));
-      if (begun === undefined) return [];
+      const effects = this.#conclude(record.key, isComplete(record), nowMs);
+      if (begun === undefined) return effects;
       // Logged once, however often the record is proposed.
       const fields = { receiver: begun.receiver, groupKey: begun.groupKey };
-      return [warning('Failed to commit the outcome of a notification; retrying', fields)];
+      return [warning('Failed to commit the outcome of a notification; retrying', fields), ...effects];
     }
     const { key, receiver } = record.intent;
     this.#starting.delete(key);
@@ -495,8 +498,7 @@ export class Dispatcher {
     if (flight === undefined || flight.phase !== 'intent') return [];
     const fields = { receiver, groupKey: record.intent.groupKey };
     if (this.#options.onQuorumLoss === 'hold') {
-      this.#conclude(key, false);
-      return [warning('notification held back: its intent could not be committed', fields)];
+      return [warning('notification held back: its intent could not be committed', fields), ...this.#conclude(key, false, nowMs)];
     }
     flight.phase = 'sending';
     return [
@@ -506,15 +508,47 @@ export class Dispatcher {
   }
 
   /** Applies an outcome from another node, unless the notification log has an entry that is at least as new. */
-  #told(outcome: Outcome): void {
+  #told(outcome: Outcome, nowMs: number): DispatcherEffect[] {
     const { entry } = outcome;
-    if (entry === undefined) return;
+    if (entry === undefined) return [];
     const known = this.#entry(entry);
-    if (known === undefined || known.timestampMs < entry.timestampMs) {
-      this.#uncommitted.keep(integrationId(entry), outcome);
-      const running = this.#running.get(integrationId(entry)) ?? '';
-      if (this.#inFlight.get(running)?.phase === 'inherited') this.#conclude(running, true);
+    if (known !== undefined && known.timestampMs >= entry.timestampMs) return [];
+    this.#uncommitted.keep(integrationId(entry), outcome);
+    const running = this.#running.get(integrationId(entry)) ?? '';
+    return this.#inFlight.get(running)?.phase === 'inherited' ? this.#conclude(running, true, nowMs) : [];
+  }
+
+  #sentLate(send: LateSend, nowMs: number): DispatcherEffect[] {
+    const { entry: late } = send;
+    const flight = this.#inFlight.get(this.#running.get(integrationId(late)) ?? '');
+    if (flight !== undefined) {
+      // A slow receiver may respond to the newer notification long after it has acted on it.
+      const endedAtMs = spans(send, flight.request.intent.createdAtMs) ? Infinity : send.endedAtMs;
+      flight.lateSends = [...(flight.lateSends ?? []), { entry: late, endedAtMs }];
+      return [];
     }
+    const known = this.#entry(late);
+    if (known === undefined || !spans(send, known.timestampMs)) return [];
+    const stored = (fingerprints: readonly string[]): StoredAlert[] => fingerprints.flatMap((each) => this.#alerts.get(each) ?? []);
+    const [{ labels } = {}] = stored([...late.firing, ...known.firing]);
+    const route = labels && this.#root.match(labels).find((one) => one.options.receiver === late.receiver && groupKey(one, one.groupLabels(labels)) === late.groupKey);
+    if (labels === undefined || route === undefined) return [];
+    const resolved = stored(late.firing).filter((alert) => isResolved(alert, nowMs));
+    const ended = this.#muting.filter(resolved, route.options, nowMs, () => undefined);
+    const record = correctionOf(send, known, ended.map(({ fingerprint }) => fingerprint), nowMs);
+    if (record === undefined) return [];
+    // A copy, or a flush that is still under way would remove the alert as announced.
+    const effects = ended.flatMap((alert) => this.#insert({ ...alert }, route, nowMs));
+    const group = this.#groups.get(groupId(route, route.groupLabels(labels)));
+    if (group === undefined) return effects;
+    this.#uncommitted.keep(integrationId(late), record);
+    this.#flushSoon(group, nowMs);
+    const fields = { receiver: late.receiver, groupKey: late.groupKey };
+    return [warning('An outdated notification may have arrived late; sending the current state again', fields)];
+  }
+
+  #flushSoon(group: AggregationGroup, nowMs: number): void {
+    this.#schedule.advance(group, Math.max(nowMs, this.#startAtMs));
   }
 
   #notified(key: string, failure: NotifyFailure | undefined, nowMs: number): DispatcherEffect[] {
@@ -561,16 +595,22 @@ export class Dispatcher {
     });
   }
 
-  #conclude(key: string, ok: boolean): void {
+  #conclude(key: string, ok: boolean, nowMs: number): DispatcherEffect[] {
     const flight = this.#inFlight.get(key);
-    if (flight === undefined) return;
+    if (flight === undefined) return [];
+    const { intent } = flight.request;
     this.#inFlight.delete(key);
     this.#starting.delete(key);
-    this.#running.delete(integrationId(flight.request.intent));
-    const group = this.#groups.get(flight.groupId ?? '');
-    if (group === undefined) return;
-    group.conclude(key, ok);
-    if (group.idle) this.#groups.delete(group.id);
+    this.#running.delete(integrationId(intent));
+    const group = this.#groups.get(flight.groupId ?? '') ?? this.#groupOf(flight.request);
+    group?.conclude(key, ok);
+    if (group?.idle) this.#groups.delete(group.id);
+    else if (group !== undefined && !ok && this.#isEdited(intent)) this.#flushSoon(group, nowMs);
+    return flight.lateSends?.flatMap((send) => this.#sentLate(send, nowMs)) ?? [];
+  }
+
+  #isEdited({ receiver, settings }: Intent): boolean {
+    return this.#integrations.get(receiver)?.some((each) => each.settings === settings) !== true;
   }
 
   /** A new configuration: alerts are routed again, groups that exist in both keep their state. */
@@ -596,6 +636,8 @@ export class Dispatcher {
       if (same !== undefined) group.inherit(same, nowMs);
     }
     this.#schedule = new FlushSchedule(this.#groups.values());
+    // The reload may have corrected a URL, a template or a secret's file.
+    for (const group of this.#groups.values()) if (group.errors?.size) this.#flushSoon(group, nowMs);
     return effects;
   }
 

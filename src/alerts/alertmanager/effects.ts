@@ -2,6 +2,7 @@
 import type { StoredAlert } from './alert.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import type { FailureReason } from './errors.ts';
+import type { LateSend } from './late_sends.ts';
 import type { Intent, LogEntry, NotificationRecord, NotifiedAlert, Outcome } from './notification_log.ts';
 import type { Silence } from './silence.ts';
 
@@ -19,6 +20,7 @@ export type DispatcherEvent =
   | { readonly kind: 'commitFailed'; readonly record: NotificationRecord }
   /** Another node delivered this without a quorum. It takes effect at once, and must still be committed. */
   | { readonly kind: 'told'; readonly outcome: Outcome }
+  | { readonly kind: 'sentLate'; readonly send: LateSend }
   /** A former leader still has the requests of these intents in flight. */
   | { readonly kind: 'stillSending'; readonly keys: readonly string[] }
   /** An attempt failed and will be retried. */

@@ -36,7 +36,7 @@ export class NotifyError extends CodedError {
   readonly retry: boolean;
   /** The wait that the service asks for before the next attempt. */
   readonly retryAfterMs: number | undefined;
-  /** The service has not responded, so the cause may be this node's own. */
+  /** The service itself may not have responded, so the cause may be this node's own. */
   readonly isUnanswered: boolean;
 
   constructor(

@@ -17,6 +17,8 @@ function laneOf({ route, alerts }: AggregationGroup): string[] {
 export class FlushSchedule {
   readonly #waiting = new Heap<Waiting>((a, b) => (a.atMs - b.atMs || a.order - b.order) < 0);
   readonly #due = new FairQueue<AggregationGroup>();
+  /** The `order` of each group's valid entry. */
+  readonly #latest = new WeakMap<AggregationGroup, number>();
   #takenMs = 0;
   #order = 0;
 
@@ -30,7 +32,15 @@ export class FlushSchedule {
 
   /** Schedules one flush, at the group's `nextFlushMs`. */
   add(group: AggregationGroup): void {
+    this.#latest.set(group, this.#order);
     this.#waiting.add({ group, atMs: group.nextFlushMs, order: this.#order++ });
+  }
+
+  /** Moves the group's next flush forward. */
+  advance(group: AggregationGroup, atMs: number): void {
+    if (group.nextFlushMs <= Math.max(atMs, this.#takenMs)) return;
+    group.nextFlushMs = atMs;
+    this.add(group);
   }
 
   takeDue(nowMs: number): AggregationGroup | undefined {
@@ -46,7 +56,8 @@ export class FlushSchedule {
 
   /** An idle group has left the dispatcher for good, and is dropped when its turn comes. */
   #first(): Waiting | undefined {
-    while (this.#waiting.first?.group.idle) this.#waiting.removeFirst();
+    const isVoid = ({ group, order }: Waiting): boolean => group.idle || this.#latest.get(group) !== order;
+    while (this.#waiting.first !== undefined && isVoid(this.#waiting.first)) this.#waiting.removeFirst();
     return this.#waiting.first;
   }
 }

@@ -92,3 +92,4 @@ export {
   statusView,
 } from './views.ts';
 export { type Addition, withAdditions } from './whole_config.ts';
+export { type LateSend, lateSend } from './late_sends.ts';

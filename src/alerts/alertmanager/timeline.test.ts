@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseMatchers } from './config.ts';
+import { lateSend } from './late_sends.ts';
 import type { LogEntry, Outcome } from './notification_log.ts';
 import { pendingRecipients, setPendingRecipients } from './partial_delivery.ts';
 import { alertmanagerConfig, receiverConfig, routeConfig, webhookConfig } from './testing/config.ts';
@@ -420,4 +421,30 @@ test('a canary alert is kept, but joins no notification and inhibits nothing', (
   assert.deepEqual(line.pass(minute), ['team first notification: +a']);
   assert.equal([...line.leader.alerts].length, 2);
   assert.deepEqual(line.pass(10 * minute), ['team all alerts resolved: -a']);
+});
+
+test('a late notification is corrected at once, unless it ended earlier or says the same', () => {
+  const line = new Timeline(alertmanagerConfig());
+  const report = (index: number, endedAtMs = line.nowMs): string[] => {
+    const { intent } = line.deliveries[index]?.request ?? assert.fail();
+    line.step({ kind: 'sentLate', send: lateSend(intent, endedAtMs) });
+    return line.pass(second);
+  };
+  line.push({ id: 'a' });
+  line.pass(minute);
+  assert.deepEqual(report(0), []);
+  assert.deepEqual(line.pass(6 * minute), ['team all alerts resolved: -a']);
+  assert.deepEqual(report(0, line.nowMs - 5 * minute), []);
+  assert.deepEqual(report(0), ['team all alerts resolved: -a']);
+  line.push({ id: 'a' });
+  assert.deepEqual([...report(0), ...line.pass(minute)], ['team first notification: +a']);
+  assert.deepEqual(report(1), ['team first notification: +a']);
+  line.slow = true;
+  line.pass(6 * minute);
+  report(0);
+  line.pass(minute);
+  line.slow = false;
+  line.release();
+  assert.deepEqual(line.pass(hour), ['team all alerts resolved: -a']);
+  assert.equal(new Set(line.deliveries.map(({ request }) => request.intent.key)).size, line.deliveries.length);
 });

@@ -4,17 +4,20 @@
  */
 
 import { type Clock, errorText, type Logger, retry } from '../../lib/base/index.ts';
-import type { Outcome, StoredAlert } from '../alertmanager/index.ts';
+import type { LateSend, Outcome, StoredAlert } from '../alertmanager/index.ts';
 import type { PostedAlert } from '../rules/index.ts';
 import { UncommittedOutcomes } from './uncommitted_outcomes.ts';
 
 const alertsPerPostMax = 1_000;
+const lateSendsMax = 10_000;
+const lateSendsPerReportMax = 16;
 const attemptsMax = 10;
 const retryMs = 500;
 
 interface Deps {
   readonly hasLeader: () => boolean;
   readonly sendOutcome: (outcome: Outcome) => Promise<void>;
+  readonly sendLate: (sends: readonly LateSend[]) => Promise<void>;
   readonly sendAlerts: (alerts: readonly PostedAlert[], consumer?: string) => Promise<void>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -32,6 +35,7 @@ export class LeaderHandoff {
   readonly #deps: Deps;
   readonly #outcomes = new UncommittedOutcomes();
   readonly #alerts = new Map<string, StoredAlert>();
+  readonly #late: LateSend[] = [];
   #sending: Promise<void> = Promise.resolve();
 
   #runs = 0;
@@ -46,6 +50,13 @@ export class LeaderHandoff {
     this.send();
   }
 
+  addLate(sends: readonly LateSend[]): void {
+    if (sends.length === 0) return;
+    const isQueued = this.#runs > 1;
+    this.#late.push(...sends.slice(0, lateSendsMax - this.#late.length));
+    if (!isQueued) this.send();
+  }
+
   /** Call whenever the leader changes. */
   send(): void {
     this.#runs++;
@@ -57,11 +68,16 @@ export class LeaderHandoff {
   }
 
   async #sendWithRetries(): Promise<void> {
-    const { hasLeader, sendOutcome, clock, log } = this.#deps;
+    const { hasLeader, sendOutcome, sendLate, clock, log } = this.#deps;
     await retry(clock, { pauseMs: retryMs, attemptsMax }, async () => {
       if (!hasLeader()) return;
       await this.#sendAlerts();
       await this.#outcomes.bring(sendOutcome);
+      while (this.#late.length > 0) {
+        const sends = this.#late.slice(0, lateSendsPerReportMax);
+        await sendLate(sends);
+        this.#late.splice(0, sends.length);
+      }
     }).catch((error: unknown) =>
       log.warn(
         { err: errorText(error) },

@@ -8,6 +8,8 @@ import { type Clock, CodedError, type Logger, pause } from '../../lib/base/index
 import {
   deliveredOutcome,
   isPartlyDelivered,
+  type LateSend,
+  lateSend,
   type NotificationLog,
   type NotificationRecord,
   type NotifyFailure,
@@ -46,6 +48,8 @@ export interface NotifierTermDeps {
   readonly holdIntents: (keys: readonly string[]) => Promise<boolean>;
   /** Receives the outcomes and alerts that this term could not commit, for the next leader. */
   readonly handOff: (outcomes: readonly Outcome[], alerts: readonly StoredAlert[]) => void;
+  /** Receives the notifications that may have arrived after those of the next leader. */
+  readonly reportLate: (sends: readonly LateSend[]) => void;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -59,6 +63,8 @@ export class NotifierTerm {
   readonly #retries = new AbortController();
   /** Delivered notifications whose outcome is not committed, by idempotency key. */
   readonly #delivered = new Map<string, Outcome>();
+  /** Ended requests, also failed ones, until a commit proves that this node still led. By idempotency key. */
+  readonly #unproven = new Map<string, LateSend>();
   /** The alerts that a stand-in has received. */
   readonly #unsaved = new Map<string, StoredAlert>();
   /** The idempotency keys of the requests in flight. */
@@ -113,7 +119,9 @@ export class NotifierTerm {
     }
     const update = this.#updateFor(record, log);
     if (update !== undefined) await this.#queue.write([update]);
-    if (record.kind === 'outcome') this.#delivered.delete(record.key);
+    if (record.kind !== 'outcome') return;
+    this.#delivered.delete(record.key);
+    this.#unproven.delete(record.key);
   }
 
   #updateFor(record: NotificationRecord, log: NotificationLog): EntryUpdate | undefined {
@@ -151,6 +159,9 @@ export class NotifierTerm {
       return failure;
     } finally {
       this.#sending.delete(request.intent.key);
+      const send = lateSend(request.intent, this.#deps.clock.nowMs());
+      if (this.#state === 'ended') this.#deps.reportLate([send]);
+      else if (this.role === 'leader') this.#unproven.set(request.intent.key, send);
     }
   }
 
@@ -180,6 +191,7 @@ export class NotifierTerm {
     this.#queue.close();
     this.#retries.abort();
     handOff([...this.#delivered.values()], [...this.#unsaved.values()]);
+    this.#deps.reportLate([...this.#unproven.values()]);
     const { signal } = this.#requests;
     let lapse = clock.after(graceMs, () => this.abort());
     while (this.isSending && !signal.aborted) {

@@ -1,7 +1,7 @@
 /** The functions of Alertmanager's notification templates. */
 import { commonFunctions, guarded, textToText } from './common_functions.ts';
 import type { TemplateFunctions } from './compile.ts';
-import { TemplateValueError } from './errors.ts';
+import { TemplateLimitError, TemplateValueError } from './errors.ts';
 import { BoundedText, formatValue } from './format.ts';
 import { toJson } from './json.ts';
 import { TemplateDuration, TemplateTime, zeroTimeMs } from './time.ts';
@@ -70,7 +70,7 @@ function collectionFunctions(): Record<string, TemplateFunction> {
       const items = [...listArg(args, 0).items, ...args.slice(1)];
       context.charge(items.length / 16);
       if (items.length > listLengthMax)
-        throw new TemplateValueError(`list exceeds ${listLengthMax} elements`);
+        throw new TemplateLimitError(`list exceeds ${listLengthMax} elements`);
       return new TemplateList(items);
     }),
     dict: templateFunction(0, many, (args) => {

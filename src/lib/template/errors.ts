@@ -24,3 +24,12 @@ export class TemplateExecuteError extends CodedError {
 export class TemplateValueError extends Error {
   override readonly name = 'TemplateValueError';
 }
+
+/** The template is valid, but too expensive with this data. */
+export class TemplateLimitError extends TemplateValueError {}
+
+/** Undefined if the expansion failed for another reason. */
+export function exceededLimit(error: unknown): string | undefined {
+  if (error instanceof TemplateLimitError) return error.message;
+  return error instanceof Error ? exceededLimit(error.cause) : undefined;
+}

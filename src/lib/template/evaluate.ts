@@ -4,7 +4,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { errorText } from '../base/index.ts';
-import { TemplateExecuteError, TemplateValueError } from './errors.ts';
+import { TemplateExecuteError, TemplateLimitError, TemplateValueError } from './errors.ts';
 import { BoundedText, formatOutput } from './format.ts';
 import type { HtmlContext } from './html_context.ts';
 import { escapeAction } from './html_escape.ts';
@@ -95,7 +95,7 @@ export class Evaluator implements CallContext {
   charge(units: number): void {
     this.#env.timer?.check();
     this.#work += units;
-    if (this.#work > this.#env.limits.workMax) throw new TemplateValueError('template takes too many steps');
+    if (this.#work > this.#env.limits.workMax) throw new TemplateLimitError('template takes too many steps');
   }
 
   /** Throws TemplateExecuteError. */
@@ -181,7 +181,7 @@ export class Evaluator implements CallContext {
     const body = this.#env.definitions.get(node.name);
     if (body === undefined) throw new TemplateValueError(`template "${node.name}" not defined`);
     if (frame.depth >= this.#env.limits.depthMax)
-      throw new TemplateValueError('exceeded maximum template depth');
+      throw new TemplateLimitError('exceeded maximum template depth');
     const data = node.pipe === undefined ? null : await this.#pipe(node.pipe, dot, frame);
     await this.#block(body, data, { scopes: [{ name: '', value: data }], depth: frame.depth + 1 });
   }
@@ -316,7 +316,7 @@ export class Evaluator implements CallContext {
       throw new TemplateValueError(`error calling ${name}: ${errorText(cause)}`, { cause });
     }
     if (typeof value === 'string' && value.length > this.textLengthMax) {
-      throw new TemplateValueError(`result of ${name} exceeds ${this.textLengthMax} characters`);
+      throw new TemplateLimitError(`result of ${name} exceeds ${this.textLengthMax} characters`);
     }
     return value;
   }

@@ -3,7 +3,7 @@
  * Everything goes through a bounded text, since nested values can print exponentially large.
  */
 import { quoteGo } from '../model/index.ts';
-import { TemplateValueError } from './errors.ts';
+import { TemplateLimitError, TemplateValueError } from './errors.ts';
 import { formatExponential, formatFixed, formatGeneral, precisionMax } from './go_float.ts';
 import { TemplateDuration, TemplateTime } from './time.ts';
 import {
@@ -33,7 +33,7 @@ export class BoundedText {
   add(text: string): void {
     this.#length += text.length;
     if (this.#length > this.#lengthMax) {
-      throw new TemplateValueError(`output exceeds ${this.#lengthMax} characters`);
+      throw new TemplateLimitError(`output exceeds ${this.#lengthMax} characters`);
     }
     this.#parts.push(text);
   }

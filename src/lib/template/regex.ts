@@ -5,7 +5,7 @@
 import type { RE2JS } from 're2js';
 import { errorText } from '../base/index.ts';
 import { expandedSize, re2 } from '../model/index.ts';
-import { TemplateValueError } from './errors.ts';
+import { TemplateLimitError, TemplateValueError } from './errors.ts';
 import { BoundedText } from './format.ts';
 import type { CallContext } from './value.ts';
 
@@ -23,7 +23,7 @@ function compile(pattern: string, text: string, context: CallContext): RE2JS {
   }
   const { regexStepsMax } = context;
   if (regexStepsMax !== undefined && expandedSize(pattern) * (text.length + compileSteps) > regexStepsMax)
-    throw new TemplateValueError(`regular expression is too large for a text of ${text.length} characters`);
+    throw new TemplateLimitError(`regular expression is too large for a text of ${text.length} characters`);
   context.charge(5 + pattern.length / patternPerStep);
   try {
     return re2().compile(pattern);

@@ -48,7 +48,7 @@ async function startNodes(context: TestContext): Promise<TestNodes> {
     execFileSync(enter, [...words, 'ip', '-batch', '-'], { input });
     const server = spawn(enter, [...words, process.execPath, '-e', exporter]);
     context.after(() => server.kill());
-    const flags = [...joinFlags(addresses, index), '--workers=2', '--web.enable-lifecycle'];
+    const flags = [...joinFlags(addresses, index), '--web.enable-lifecycle'];
     nodes.add({ name: `node-${index + 1}`, host, within, flags }, [9090, 9093, 7946]).start();
   }
   await Promise.all(nodes.all.map((node) => node.replicated(3)));
@@ -83,7 +83,7 @@ test('three networks', async (context) => {
       await node.replicated(3);
       await sleep(2 * intervalMs);
       const others = `up{network!="${node.id}"}[${Date.now() - startMs}ms]`;
-      assert.equal(await count(first, `min_over_time(${others}) == 1`), 2_000, nodes.logs());
+      assert.equal(await count(first, `min_over_time(${others}) == 1`), 2_000);
       assert.equal(await count(first, 'last_over_time(up[20s]) == 1'), 3_000);
     });
   await context.test('dead targets cost at most twice the connections', async (dead) => {

@@ -19,6 +19,9 @@ interface Received {
   readonly by: string;
   readonly key?: string | undefined;
   readonly bytes: number;
+  readonly path?: string;
+  /** Of a notification. */
+  readonly status?: string | undefined;
 }
 
 /** The HTTP settings by which the scene tells who makes a request. */
@@ -28,8 +31,12 @@ export class EgressScene {
   readonly cluster: VirtualCluster;
   /** All requests but scrapes. */
   readonly received: Received[] = [];
-  statusFor: (nodeId: string) => number = () => 200;
-  responseMs = 10;
+  paused: VirtualNode | undefined;
+  statusFor: (nodeId: string, path: string) => number = () => 200;
+  responseMsFor: (nodeId: string, path: string) => number = () => 10;
+  responseHeaders: Reply['headers'] = {};
+  /** Runs before a request leaves its node. */
+  beforeSend: ((nodeId: string) => Promise<void>) | undefined;
 
   constructor(context: TestContext, seed: number, shape: Partial<ClusterShape>) {
     this.cluster = new VirtualCluster({
@@ -54,7 +61,7 @@ export class EgressScene {
   }
 
   get leader(): VirtualNode {
-    return this.cluster.nodes.find((node) => node.cluster?.raft.isLeader()) as VirtualNode;
+    return this.cluster.nodes.find((node) => node !== this.paused && node.cluster?.raft.isLeader()) as VirtualNode;
   }
 
   get demoted(): readonly string[] {
@@ -92,32 +99,38 @@ export class EgressScene {
   }
 
   async addPager(groupInterval = '5m', nodes: readonly VirtualNode[] = this.cluster.nodes): Promise<void> {
-    const route = { receiver: 'pager', group_by: ['id'], group_wait: '1s', group_interval: groupInterval };
-    for (const node of nodes) {
-      const receivers = [
-        { name: 'pager', webhook_configs: [{ url: 'http://127.0.0.1:1/', http_config: signedBy(node) }] },
-      ];
-      await node.reload({ alertmanager: JSON.stringify({ route, receivers }) });
-    }
+    await this.configurePager('/', groupInterval, nodes);
     await this.cluster.pause(10_000);
   }
 
+  async configurePager(path: string, groupInterval = '5m', nodes: readonly VirtualNode[] = this.cluster.nodes): Promise<void> {
+    const route = { receiver: 'pager', group_by: ['id'], group_wait: '1s', group_interval: groupInterval };
+    for (const node of nodes) {
+      const receivers = [
+        { name: 'pager', webhook_configs: [{ url: `http://127.0.0.1:1${path}`, http_config: signedBy(node) }] },
+      ];
+      await node.reload({ alertmanager: JSON.stringify({ route, receivers }) });
+    }
+  }
+
   /** Starts an incident for each character. Resolves with the requests that arrive within the time. */
-  async page(ids: string, withinMs: number): Promise<Received[]> {
-    const alerts = [...ids].map((id) => ({ labels: { alertname: 'A', id }, endsAt: '2100-01-01T00:00:00Z' }));
+  async page(ids: string, withinMs: number, endsAt = '2100-01-01T00:00:00Z'): Promise<Received[]> {
+    const alerts = [...ids].map((id) => ({ labels: { alertname: 'A', id }, endsAt }));
     await this.leader.services?.alerts.post(alerts);
     await this.cluster.pause(withinMs);
     return this.received.splice(0);
   }
 
-  async #exchange({ hostname }: URL, { headers, body, signal }: ExchangeOptions): Promise<Reply> {
+  async #exchange({ hostname, pathname: path }: URL, { headers, body, signal }: ExchangeOptions): Promise<Reply> {
     const all = new Headers(headers);
     const by = all.get('authorization')?.replace('Bearer ', '') ?? '';
     const { egress, clock } = this.cluster.world;
     await egress.failure(by, hostname, clock, connectTimeoutMs, signal);
-    this.received.push({ by, key: all.get(idempotencyHeader) ?? undefined, bytes: body?.length ?? 0 });
-    await delay(clock, this.responseMs, signal);
-    return { status: this.statusFor(by), headers: {} };
+    await this.beforeSend?.(by);
+    const status = /"status":"(\w+)/.exec(String(body))?.[1];
+    this.received.push({ by, path, status, key: all.get(idempotencyHeader) ?? undefined, bytes: body?.length ?? 0 });
+    await delay(clock, this.responseMsFor(by, path), signal);
+    return { status: this.statusFor(by, path), headers: this.responseHeaders };
   }
 
   #discoveryOf(by: string): CreateDiscovery {

@@ -80,18 +80,21 @@ scenario(
 );
 
 scenario(
-  'pages: a receiver that is slow, down or refusing for everybody gets no duplicate',
-  {},
+  'pages: a receiver that is slow, down or refusing for everybody gets no more than from three Alertmanagers',
+  { nodes: 5 },
   async (scene, { world }) => {
     const senders = async (ids: string, ms: number) => (await scene.page(ids, ms)).map(({ by }) => by);
     await scene.addPager();
-    scene.responseMs = 40_000;
-    assert.deepEqual(await senders('1', 45_000), [scene.leader.id]);
-    scene.responseMs = 10;
+    for (const [id, ms, requests] of [['a', 14_000, 1], ['b', 20_000, 2], ['c', 70_000, 3]] as const) {
+      scene.responseMsFor = () => ms;
+      assert.equal((await senders(id, ms + 5_000)).length, requests);
+      assert.equal(await scene.status(), '');
+    }
+    scene.responseMsFor = () => 10;
     scene.statusFor = () => 400;
     assert.deepEqual(await senders('2', 5_000), [scene.leader.id]);
     scene.statusFor = () => 429;
-    assert.deepEqual([...new Set(await senders('3', 5_000))], [scene.leader.id]);
+    assert.ok((await senders('3', 5_000)).length <= 6);
     scene.statusFor = () => 200;
     world.egress.faultOf = () => 'refused';
     world.egress.attempts = 0;
@@ -102,6 +105,65 @@ scenario(
     assert.doesNotMatch(await scene.status(), /destination_unreachable/);
   },
 );
+
+for (const groupInterval of ['5m', '2s'])
+  scenario(`pages: a peer sends when the leader's proxy hangs, at an interval of ${groupInterval}`, {}, async (scene) => {
+    await scene.addPager(groupInterval);
+    const { id } = scene.leader;
+    scene.responseMsFor = (by) => (by === id ? 1e7 : 10);
+    const pages = await scene.page('1', 16_500);
+    assert.deepEqual(pages.map(({ by, key }) => [by === id, key]), [[true, pages[0]?.key], [false, pages[0]?.key]]);
+    assert.match(await scene.status(), new RegExp(`^destination_unreachable: ${id} failed to reach the receiver[^\\n]*$`));
+    assert.deepEqual((await scene.page('2', 20_000)).map(({ by }) => by), [pages[1]?.by]);
+  });
+
+scenario("pages: the retry is another node's, and Retry-After binds all", {}, async (scene) => {
+  await scene.addPager();
+  const areOwn = async (ids: string, ms: number) => (await scene.page(ids, ms)).map(({ by }) => by === scene.leader.id);
+  for (const [i, status] of [503, 407, 403].entries()) {
+    await scene.configurePager(`/${status}`);
+    scene.statusFor = (by) => (by === scene.leader.id ? status : 200);
+    assert.deepEqual(await areOwn(`${i}`, 2_500), [true, false]);
+  }
+  await scene.configurePager('/wait');
+  scene.statusFor = (by) => (by === scene.leader.id ? 503 : 200);
+  scene.responseHeaders = { 'retry-after': '10' };
+  assert.deepEqual(await areOwn('a', 2_000), [true]);
+  assert.deepEqual(await areOwn('b', 8_000), []);
+  assert.deepEqual(await areOwn('', 2_000), [false, false]);
+});
+
+scenario('pages: a corrected URL is used at once', {}, async (scene) => {
+  await scene.addPager();
+  scene.statusFor = (_, path) => Number(path.slice(1)) || 200;
+  scene.responseMsFor = (_, path) => (path === '/hangs' ? 1e7 : 10);
+  for (const [i, wrong] of ['/404', '/503', '/hangs'].entries()) {
+    await scene.configurePager(wrong);
+    await scene.page(`${i}`, 10_000);
+    await scene.configurePager('/right');
+    assert.deepEqual((await scene.page('', 1_000)).map(({ path }) => path), ['/right'], wrong);
+  }
+});
+
+for (const sender of ['leader', 'peer'])
+  scenario(`pages: "resolved" is the last message although a paused ${sender} sends "firing" late`, {}, async (scene, cluster) => {
+    await scene.addPager('2s');
+    if (sender === 'peer') scene.block(scene.leader.id, 'refused');
+    const woken = Promise.withResolvers<void>();
+    scene.beforeSend = (id) => {
+      scene.beforeSend = undefined;
+      scene.paused = cluster.node(id);
+      scene.paused.pause();
+      return woken.promise;
+    };
+    const statuses = async (...page: Parameters<typeof scene.page>) => (await scene.page(...page)).map(({ status }) => status);
+    assert.deepEqual(await statuses('1', 18_000), ['firing']);
+    assert.deepEqual(await statuses('1', 3_000, new Date(cluster.world.clock.nowMs()).toISOString()), ['resolved']);
+    scene.paused?.resume();
+    woken.resolve();
+    assert.deepEqual(await statuses('', 10_000), ['firing', 'resolved']);
+    assert.deepEqual(await statuses('1', 5_000), ['firing']);
+  });
 
 /** The hosts with an `up` of 0 in the past time. */
 async function downWithin({ leader, cluster }: EgressScene, ms: number) {

@@ -2,9 +2,10 @@
 import { createHash } from 'node:crypto';
 import type { Clock, Logger } from '../../../lib/base/index.ts';
 import type { AllowedHosts } from '../../../lib/http/index.ts';
-import type { TemplateStruct } from '../../../lib/template/index.ts';
+import { exceededLimit, type TemplateStruct } from '../../../lib/template/index.ts';
 import { type NotificationPayload, notificationPayload, type PayloadInput } from '../payload.ts';
 import { truncateCharacters } from './encoding.ts';
+import { plainMessage } from './plain_message.ts';
 import { templateData } from './template_data.ts';
 import type { TemplateExpander } from './templates.ts';
 
@@ -124,6 +125,11 @@ export class Notification {
     const { routeLabels = {} } = this.payload;
     const routeLabel = (name: string): string =>
       (Object.hasOwn(routeLabels, name) && routeLabels[name]) || '';
-    return this.#context.templates.expand(template, format, data, this.signal, routeLabel);
+    return this.#context.templates.expand(template, format, data, this.signal, routeLabel).catch((error: unknown) => {
+      const err = exceededLimit(error);
+      if (err === undefined) throw error;
+      this.warn('A notification template exceeded a limit; sending a plain message instead', { err });
+      return plainMessage(this.payload, format, err);
+    });
   }
 }

@@ -24,6 +24,7 @@ import {
   type Receiver,
   settingsDigest,
 } from '../receivers.ts';
+import { Attempts } from './attempts.ts';
 import { Deadline } from './deadline.ts';
 import { Notification } from './notification.ts';
 import { createPostClient, type PostClient } from './post_client.ts';
@@ -36,7 +37,7 @@ import { Throttle, ThrottledError } from './throttle.ts';
 
 const backoff: Backoff = { firstMs: 500, factor: 1.5, maxMs: 60_000, jitter: [0.5, 1.5] };
 
-/** The other nodes, which make the next attempt when one gets no response. */
+/** The other nodes, which make the next attempt when one fails. */
 export interface NotifyPeers {
   list(): readonly string[];
   /** Runs `Notifiers.attempt` on the peer. */
@@ -155,31 +156,32 @@ export class Notifiers {
     }
     target.metrics?.notifications.inc({ integration });
     const deadline = new Deadline(clock, request.deadlineMs - clock.nowMs());
+    const ended = new AbortController();
     let failure: NotifyFailure | undefined;
     this.#activeCount++;
     try {
-      const limited = AbortSignal.any([signal, deadline.signal]);
+      const cancelled = AbortSignal.any([signal, ended.signal]);
+      const limited = AbortSignal.any([cancelled, deadline.signal]);
       const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
-      const send = await this.#sender(target, request, { signal: limited, cancelled: signal }, receiverData);
+      const send = await this.#sender(target, request, { signal: limited, cancelled }, receiverData);
       const attemptOn = async (node: string): Promise<boolean> =>
         node === here
           ? send().then(() => true)
           : (this.#deps.peers?.attempt(node, request, limited, receiverData) ?? false);
-      failure = await this.#retry(
-        target,
-        target.senders.attempts(attemptOn, limited),
-        limited,
-        stop,
-        (attempt, error) => {
+      let attempt = 0;
+      const failed = (error: NotifyError): void => {
+          attempt++;
           if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
           log.warn(
             { receiver, integration, groupKey, attempt, err: error.message },
             'notify attempt failed, will retry later',
           );
           retries?.onRetry(`${integration}: ${error.message}`);
-        },
-      );
+      };
+      const terms = { senders: target.senders, clock, signal: limited, stop: retries?.stop, onOverdue: failed };
+      failure = await this.#retry(target, new Attempts(attemptOn, terms), limited, stop, failed);
     } finally {
+      ended.abort();
       deadline.cancel();
       this.#activeCount--;
       if (this.#closed.signal.aborted) await this.close();
@@ -233,32 +235,33 @@ export class Notifiers {
 
   async #retry(
     target: Target,
-    send: () => Promise<void>,
+    attempts: Attempts,
     signal: AbortSignal,
     stop: AbortSignal,
-    failed: (attempt: number, error: NotifyError) => void,
+    failed: (error: NotifyError) => void,
   ): Promise<NotifyFailure | undefined> {
     const { clock, random } = this.#deps;
     let failures = 1;
     let last: NotifyError | undefined;
-    for (let attempt = 1; ; attempt++) {
+    for (;;) {
       try {
         signal.throwIfAborted();
-        await send();
+        await attempts.next();
         return undefined;
       } catch (error) {
         // The deadline cut this attempt short, so the previous response is the more useful error.
         const problem = toNotifyError(error);
         last = signal.aborted ? (last ?? problem) : problem;
         if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
-        failed(attempt, last);
+        failed(last);
       }
       const waitMs = Math.max(backoffMs(backoff, failures, random), last.retryAfterMs ?? 0);
       // The deadline or a shutdown may end the pause early; the loop condition handles both.
-      await pause(clock, waitMs, AbortSignal.any([signal, stop]));
+      await pause(clock, waitMs, AbortSignal.any([signal, stop, attempts.delivered]));
       // Thousands of retries may fall due together, and Raft must run between them.
       target.retryTurn = target.retryTurn.then(() => nextTurn(clock));
       await target.retryTurn;
+      if (attempts.delivered.aborted) return undefined;
       if (stop.aborted && !signal.aborted) return { reason: 'contextCanceled', message: last.message };
       if (last.retryAfterMs === undefined) failures++;
     }

@@ -7,6 +7,7 @@ import test, { type TestContext } from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
 import { NotifyError } from '../errors.ts';
 import { testReceiver } from '../testing/receiver.ts';
+import { Attempts } from './attempts.ts';
 import { here, Senders } from './senders.ts';
 
 async function listen(context: TestContext) {
@@ -48,7 +49,8 @@ test('no further node sends what a peer got a redirect for', async () => {
     tried.push(node);
     throw node === here ? new Error('no such file') : new NotifyError('other', false, 'redirected');
   };
-  const send = new Senders(() => ['b', 'c'], systemClock).attempts(attempt, new AbortController().signal);
-  await assert.rejects(send(), /redirected/);
+  const senders = new Senders(() => ['b', 'c'], systemClock);
+  const attempts = new Attempts(attempt, { senders, clock: systemClock, signal: new AbortController().signal });
+  await assert.rejects(attempts.next(), /redirected/);
   assert.deepEqual(tried, [here, 'b']);
 });

@@ -1,6 +1,7 @@
 /** Chooses the node that makes each attempt for one integration. See docs/design/health.md. */
 import type { Clock } from '../../../lib/base/index.ts';
-import { type NotifyError, toNotifyError } from '../errors.ts';
+import type { NotifyError } from '../errors.ts';
+import { ThrottledError } from './throttle.ts';
 
 /** This node, in the place of a peer's name. */
 export const here = '';
@@ -8,11 +9,8 @@ export const here = '';
 /** For so long after its own failure, this node leaves the first attempts to a peer. */
 const detourMs = 5 * 60_000;
 const listedMs = 30 * 60_000;
-/** A single failure may only mean that the receiver was restarting. */
-const listedFromFailures = 2;
-
-/** Resolves with false if the node cannot make an attempt at all. */
-type Attempt = (node: string) => Promise<boolean>;
+/** A single failure may only mean that the receiver was restarting, unless it took this long. */
+const listedFrom = { failures: 2, tookMs: 9_000 } as const;
 
 export class Senders {
   readonly #peers: () => readonly string[];
@@ -20,11 +18,13 @@ export class Senders {
   #current = here;
   /** The node that last got through. */
   #proven = here;
-  /** This node's latest failure, unless the receiver has responded to it since. */
+  /** This node's latest failure, unless it has got through since. */
   #own: { readonly atMs: number; readonly message: string } | undefined;
   /** This node's failures since any peer's. */
   #failuresInRow = 0;
   #isConfirmed = false;
+  /** During a `Retry-After`, all attempts go to the node that got it, whose throttle knows the URL that it is for. */
+  #wait: { readonly node: string; readonly untilMs: number; readonly refusal: NotifyError } | undefined;
 
   constructor(peers: () => readonly string[], clock: Clock) {
     this.#peers = peers;
@@ -41,30 +41,17 @@ export class Senders {
     return this.#clock.monotonicMs() - (this.#own?.atMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** Returns the function that makes the next attempt at one notification. Attempts never overlap. */
-  attempts(attempt: Attempt, signal: AbortSignal): () => Promise<void> {
-    /** The nodes on which a retry is of no use. */
-    const spent = new Set<string>();
-    let final: NotifyError | undefined;
-    return async () => {
-      for (let node = this.#choose(spent); node !== undefined; node = this.#choose(spent)) {
-        try {
-          if (await attempt(node)) return this.#delivered(node);
-        } catch (cause) {
-          const error = toNotifyError(cause);
-          if (!this.#passesOn(node, error) || error.retry || signal.aborted) throw error;
-          final ??= error;
-        }
-        spent.add(node);
-      }
-      throw final;
-    };
-  }
-
-  #choose(spent: ReadonlySet<string>): string | undefined {
+  /** `last` has just failed, and is chosen only if no other node is left. Throws ThrottledError. */
+  choose(isUsable: (node: string) => boolean, last: string | undefined): string | undefined {
     if (this.#failedAgoMs > detourMs) this.#current = here;
-    if (this.#current === here && !spent.has(here)) return here;
-    const node = this.#from(this.#current).find((one) => !spent.has(one));
+    const nodes = this.#from(this.#current).filter(isUsable);
+    const retryAfterMs = (this.#wait?.untilMs ?? Number.NEGATIVE_INFINITY) - this.#clock.monotonicMs();
+    if (this.#wait !== undefined && retryAfterMs > 0) {
+      const { node, refusal } = this.#wait;
+      if (nodes.includes(node)) return node;
+      throw new ThrottledError(refusal.reason, true, refusal.message, { retryAfterMs });
+    }
+    const node = nodes.find((one) => one !== last) ?? nodes[0];
     this.#current = node ?? this.#proven;
     return node;
   }
@@ -76,11 +63,11 @@ export class Senders {
     return [...nodes.slice(at), ...nodes.slice(0, at)];
   }
 
-  #delivered(node: string): void {
+  delivered(node: string): void {
     this.#current = node;
     this.#proven = node;
     if (node === here) this.#respondedHere();
-    else this.#isConfirmed ||= this.#failuresInRow >= listedFromFailures;
+    else this.#isConfirmed ||= this.#failuresInRow >= listedFrom.failures;
   }
 
   #respondedHere(): void {
@@ -89,19 +76,40 @@ export class Senders {
     this.#isConfirmed = false;
   }
 
-  /** A refusal is an answer, except to a peer that has never got through: the receiver may not admit its address. */
-  #passesOn(node: string, { isUnanswered, retryAfterMs, message, reason, retry }: NotifyError): boolean {
-    if (node === here && isUnanswered) this.#own = { atMs: this.#clock.monotonicMs(), message };
-    else if (node === here) this.#respondedHere();
-    // After a redirect, the receiver may have acted on the request.
-    const isFinal = retryAfterMs !== undefined || (reason === 'other' && !retry);
-    if (!isUnanswered && (node === here || node === this.#proven || isFinal)) return false;
+  /** Returns whether another node may do better. */
+  failed(node: string, error: NotifyError, tookMs: number): boolean {
+    if (error instanceof ThrottledError) return true;
+    if (this.#isFinal(node, error)) {
+      if (node === here) this.#respondedHere();
+      return false;
+    }
+    const nowMs = this.#clock.monotonicMs();
+    const untilMs = nowMs + (error.retryAfterMs ?? 0);
+    if (untilMs > Math.max(nowMs, this.#wait?.untilMs ?? nowMs)) this.#wait = { node, untilMs, refusal: error };
+    this.#passOn(node);
+    if (node !== here) this.#failuresInRow = 0;
+    else {
+      this.#own = { atMs: nowMs, message: error.message };
+      // A rate limit says nothing about this node's route.
+      if (error.isUnanswered || error.reason === 'serverError')
+        this.#failuresInRow += tookMs >= listedFrom.tookMs ? listedFrom.failures : 1;
+    }
+    return true;
+  }
+
+  /**
+   * A refusal is final, except for a peer that has never got through: the receiver may not admit its address. After a
+   * redirect, the receiver may have acted on the request.
+   */
+  #isFinal(node: string, { isUnanswered, retry, reason }: NotifyError): boolean {
+    return !isUnanswered && !retry && (node === here || node === this.#proven || reason === 'other');
+  }
+
+  #passOn(node: string): void {
     if (this.#current === node) {
       const [, next = here] = this.#from(node);
       this.#current = node === here && this.#peers().includes(this.#proven) ? this.#proven : next;
     }
     if (this.#proven === node) [this.#proven, this.#isConfirmed] = [here, false];
-    this.#failuresInRow = node === here ? this.#failuresInRow + 1 : 0;
-    return true;
   }
 }

@@ -10,6 +10,8 @@ import { Throttle } from './throttle.ts';
 const responseBytesMax = 1024 * 1024;
 /** Request Timeout and Too Many Requests. */
 const temporaryStatuses: readonly number[] = [408, 429];
+/** A proxy or an address filter may refuse one node and admit another. */
+const denialStatuses: readonly number[] = [403, 407];
 
 interface ServiceRequest {
   /** Default: POST. */
@@ -63,7 +65,7 @@ export class ServiceHttp {
     const reason = status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
     const redirect =
       status < 400 && 'location' in response.headers ? ' (a redirect that was not followed)' : '';
-    const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`);
+    const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`, { isUnanswered: denialStatuses.includes(status) });
     const waitMs = retryAfterMs(response, clock.nowMs()) ?? request.retryAfterMs?.(response);
     if (!retry || waitMs === undefined) throw refusal;
     throw this.#throttle.hold(request.url, refusal, waitMs, clock.monotonicMs());

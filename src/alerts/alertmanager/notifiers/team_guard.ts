@@ -1,13 +1,13 @@
 /** What confines the notifications of one team: its destinations, the cost of its templates, and its errors. */
 import { type Clock, Pace } from '../../../lib/base/index.ts';
 import { AllowedHosts } from '../../../lib/http/index.ts';
-import { defaultTemplateLimits } from '../../../lib/template/index.ts';
+import { defaultTemplateLimits, TemplateLimitError } from '../../../lib/template/index.ts';
 import type { Team } from '../config_types.ts';
 import { NotifyError, toNotifyError } from '../errors.ts';
 import { withoutSecrets } from '../teams/secrets.ts';
 import { NotificationTemplates, type TemplateExpander } from './templates.ts';
 
-/** Time and output are limited for all templates of a notification together. */
+/** CPU time and output are limited for all templates of a notification together. */
 const runMsMax = 1_000;
 const limits = {
   ...defaultTemplateLimits,
@@ -15,6 +15,14 @@ const limits = {
   workMax: 2_000_000,
   regexStepsMax: 2_000_000,
 };
+
+/** What each template may use beyond that, up to twice the total, so that a long body costs no subject or address. */
+const reserve = { runMs: 200, length: 64 << 10 };
+
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage();
+  return (user + system) / 1000;
+}
 
 export const teamHosts = (entries: readonly string[]): AllowedHosts =>
   new AllowedHosts(entries, '--alertmanager.teams.allowed-host');
@@ -64,29 +72,33 @@ export class TeamGuard {
     const clock = this.#clock;
     this.#templates ??= new NotificationTemplates(this.#team.templateFiles, () => clock.nowMs());
     this.#pace ??= new Pace(clock, new AbortController().signal);
-    let sinceMs = clock.monotonicMs();
-    const check = (): void => {
-      const nowMs = clock.monotonicMs();
+    const endMs = Math.min(2 * runMsMax, Math.max(runMsMax, used.runMs + reserve.runMs));
+    const lengthLeft = limits.outputLengthMax - used.length;
+    const outputLengthMax = Math.min(limits.outputLengthMax + lengthLeft, Math.max(lengthLeft, reserve.length));
+    let sinceMs = cpuMs();
+    let chargedMs = clock.monotonicMs();
+    const charge = (): void => {
+      const nowMs = cpuMs();
       used.runMs += nowMs - sinceMs;
       sinceMs = nowMs;
+      chargedMs = clock.monotonicMs();
+    };
+    const check = (): void => {
+      // Reading the CPU time is a system call.
+      if (clock.monotonicMs() - chargedMs >= 1) charge();
       signal.throwIfAborted();
-      if (used.runMs > runMsMax)
-        throw new Error(`the notification's templates take more than ${runMsMax} ms`);
-      if (used.length > limits.outputLengthMax)
-        throw new Error(
-          `the notification's templates produce more than ${limits.outputLengthMax} characters`,
-        );
+      if (used.runMs > endMs) throw new TemplateLimitError(`the notification's templates take more than ${runMsMax} ms of CPU time`);
     };
-    const resume = (): void => {
-      sinceMs = clock.monotonicMs();
+    const pauseIfDue = (): Promise<void> | undefined => {
+      const pause = this.#pace?.pauseIfDue();
+      if (pause !== undefined) charge();
+      return pause?.then(() => {
+        sinceMs = cpuMs();
+      });
     };
-    const timer = { check, pauseIfDue: () => this.#pace?.pauseIfDue()?.then(resume) };
-    const output = await this.#templates.expand(template, format, data, signal, routeLabel, {
-      limits,
-      timer,
-    });
+    const bounds = { limits: { ...limits, outputLengthMax }, timer: { check, pauseIfDue } };
+    const output = await this.#templates.expand(template, format, data, signal, routeLabel, bounds).finally(charge);
     used.length += output.length;
-    check();
     return output;
   }
 }

@@ -233,26 +233,28 @@ test("a team's notifications are counted apart from those that the admin is page
   ]);
 });
 
-test('the templates of a notification share a limit of time and of output, which the default ones fit', async (context) => {
-  const port = await listen(context, (_, response) => response.end());
-  const ticking = (stepMs: number) => {
-    let nowMs = 0;
-    return { ...systemClock, monotonicMs: () => (nowMs += stepMs) };
+test('templates share a limit of CPU time and of output, beyond which a plain message is sent', async (context) => {
+  let received: string[] = [];
+  const port = await listen(context, async (request, response) => {
+    received = JSON.parse(Buffer.concat(await request.toArray()).toString());
+    response.end();
+  });
+  const used = { wallMs: 0, user: 0, system: 0 };
+  let cpuStepMs = 0;
+  context.mock.method(process, 'threadCpuUsage', () => ({ ...used, user: (used.user += 1000 * cpuStepMs) }));
+  const busyClock = { ...systemClock, monotonicMs: () => (used.wallMs += 10) };
+  const expand = async (templates: string[], alerts = 1, clock = systemClock) => {
+    const payload = JSON.stringify([...templates.map((one, i) => i + one), '{{ .Status }}']);
+    const hook = `webhook_configs: [{url: "http://127.0.0.1:${port}", payload: ${payload}}]`;
+    assert.equal(await send(hook, ['127.0.0.1'], alerts, clock), 'sent');
+    assert.equal(received.pop(), 'firing');
+    return String(received.at(-1));
   };
-  const expand = (template: string, count: number, stepMs = 0) =>
-    send(
-      `webhook_configs: [{url: "http://127.0.0.1:${port}", payload: ${JSON.stringify(Array.from({ length: count }, (_, i) => i + template))}}]`,
-      ['127.0.0.1'],
-      1,
-      ticking(stepMs),
-    );
-  assert.equal(await expand('{{ range 100 }}{{ end }}', 1, 1), 'sent');
-  assert.match(await expand('{{ range 100 }}{{ end }}', 20, 1), /take more than 1000 ms/);
-  assert.match(await expand(`{{ range 1000 }}${'x'.repeat(1000)}{{ end }}`, 5), /produce more than/);
-  assert.match(
-    await expand(`{{ match "(a?){1000}" "${'a'.repeat(3000)}" }}`, 1),
-    /regular expression is too large/,
-  );
-  const pagerduty = `pagerduty_configs: [{routing_key: key, url: "http://127.0.0.1:${port}"}]`;
-  assert.equal(await send(pagerduty, ['127.0.0.1'], 1_000, ticking(0)), 'sent');
+  const loops = Array(3).fill('{{ range 200 }}{{ end }}');
+  assert.equal(await expand(loops, 1, busyClock), '2');
+  assert.match(await expand(['{{ template "email.default.html" . }}'], 2_000), /Firing \(2000\)/);
+  assert.match(await expand(Array(5).fill(`{{ range 1000 }}${'x'.repeat(1000)}{{ end }}`), 12), /^\[FIRING\].*12 firing.*and 2 more.*output exceeds/s);
+  assert.match(await expand([`{{ match "(a?){1000}" "${'a'.repeat(3000)}" }}`]), /regular expression is too large/);
+  cpuStepMs = 1;
+  assert.match(await expand(loops, 1, busyClock), /plain message.*take more than 1000 ms/);
 });

@@ -4,6 +4,7 @@ import { type Clock, Registry, seededRandom, silentLogger, systemClock } from '.
 import { parseAlertmanagerConfig } from '../config.ts';
 import type { NotifyFailure, NotifyRequest } from '../effects.ts';
 import { createAlertmanagerMetrics } from '../metrics.ts';
+import { overdueMs } from '../notifiers/attempts.ts';
 import { Notifiers } from '../notifiers/notifiers.ts';
 
 const deadlineMs = 120_000;
@@ -15,8 +16,8 @@ function pausingClock(): Clock {
     nowMs: () => 0,
     monotonicMs: () => nowMs,
     after: (delayMs, run) =>
-      delayMs >= deadlineMs
-        ? systemClock.after(delayMs, run)
+      delayMs >= deadlineMs || delayMs === overdueMs
+        ? systemClock.after(Math.max(delayMs, deadlineMs), run)
         : systemClock.after(0, () => {
             nowMs += delayMs;
             run();
