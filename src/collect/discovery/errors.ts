@@ -9,13 +9,6 @@ export class BadTargetsError extends CodedError {
   }
 }
 
-/** No DNS server gave an answer that says anything about a name. */
-export class DnsError extends CodedError {
-  override readonly name = 'DnsError';
-  constructor(message: string, options?: { cause?: unknown }) {
-    super('dns_lookup', message, options);
-  }
-}
 
 /** No list of targets came from a URL. */
 export class HttpDiscoveryError extends CodedError {

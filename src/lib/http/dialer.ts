@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect, isIP, Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { AllowedHosts } from './allowed_hosts.ts';
-import { createLookup } from './lookup.ts';
+import { createLookup } from './dns/lookup.ts';
 import { statusText } from './status.ts';
 import { type TlsOptions, withGoDefaults } from './tls.ts';
 

@@ -48,6 +48,7 @@ export function requestErrorText(cause: unknown): string {
     case 'ENOTFOUND':
       return `dial tcp: lookup ${hostname ?? address}: no such host`;
     case 'EAI_AGAIN':
+      if (cause.message.startsWith('lookup ')) return `dial tcp: ${cause.message}`;
       return `dial tcp: lookup ${hostname ?? address}: server misbehaving`;
     case 'ECONNRESET':
       return 'read tcp: read: connection reset by peer';

@@ -5,13 +5,11 @@
  */
 import { readFile } from 'node:fs/promises';
 import { errorText } from '../../../lib/base/index.ts';
-import { parseResolvConf, type ResolverConfig } from '../../../lib/http/index.ts';
+import { candidateNames, DnsClient, DnsError, type DnsRecord, parseResolvConf, type ResolverConfig } from '../../../lib/http/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
 import type { DnsSdConfig } from '../config/basic.ts';
-import { DnsError } from '../errors.ts';
 import { type DiscoveryDeps, runRefreshLoop } from '../refresh.ts';
 import { addressLabel, type Discovery, type TargetGroup, unreadGroup } from '../target_group.ts';
-import type { DnsRecord } from './message.ts';
 
 const nameLabel = '__meta_dns_name';
 const srvTargetLabel = '__meta_dns_srv_record_target';
@@ -21,21 +19,15 @@ const nsTargetLabel = '__meta_dns_ns_record_target';
 
 /** Names looked up at the same time; the others wait. */
 const lookupsMax = 32;
-
-/** Where the resolver's configuration is, and where its servers listen. */
-export interface Resolver {
-  readonly configFile: string;
-  readonly port: number;
-}
-
-const systemResolver: Resolver = { configFile: '/etc/resolv.conf', port: 53 };
+/** Prometheus waits this long here, whatever resolv.conf says. */
+const timeoutMsMin = 2_000;
 
 export function createDnsDiscovery(
   config: DnsSdConfig,
   deps: DiscoveryDeps,
-  resolver: Resolver = systemResolver,
+  configFile = '/etc/resolv.conf',
 ): Discovery {
-  const lookups = new DnsLookups(config, deps, resolver);
+  const lookups = new DnsLookups(config, deps, configFile);
   return {
     start: (publish, signal) =>
       runRefreshLoop(
@@ -56,14 +48,16 @@ class DnsLookups {
   failures: string[] = [];
   readonly #config: DnsSdConfig;
   readonly #deps: DiscoveryDeps;
-  readonly #resolver: Resolver;
+  readonly #configFile: string;
+  readonly #client: DnsClient;
   /** The last certain answer for each name. */
   readonly #known = new Map<string, TargetGroup>();
 
-  constructor(config: DnsSdConfig, deps: DiscoveryDeps, resolver: Resolver) {
+  constructor(config: DnsSdConfig, deps: DiscoveryDeps, configFile: string) {
     this.#config = config;
     this.#deps = deps;
-    this.#resolver = resolver;
+    this.#configFile = configFile;
+    this.#client = new DnsClient(deps.clock, deps.random);
   }
 
   async refresh(signal: AbortSignal): Promise<readonly TargetGroup[]> {
@@ -78,15 +72,12 @@ class DnsLookups {
   }
 
   async #refreshName(name: string, signal: AbortSignal): Promise<void> {
-    const { metrics, log, clock, random } = this.#deps;
-    const { type } = this.#config;
+    const { metrics, log } = this.#deps;
     metrics.dnsLookups.inc();
     try {
       // Read anew each time: a container's resolver may change under it.
       const config = await this.#readConfig();
-      const deps = { clock, random, log, signal, port: this.#resolver.port };
-      const { lookUp } = await import('./lookup.ts');
-      this.#known.set(name, this.#group(name, await lookUp(name, type, config, deps)));
+      this.#known.set(name, this.#group(name, await this.#lookUp(name, config, signal)));
     } catch (error) {
       if (signal.aborted) return;
       metrics.dnsLookupFailures.inc();
@@ -95,9 +86,28 @@ class DnsLookups {
     }
   }
 
+  /** A name counts as nonexistent only if a server says so for each of its full names. */
+  async #lookUp(name: string, config: ResolverConfig, signal: AbortSignal): Promise<readonly DnsRecord[]> {
+    let failure: unknown;
+    for (const candidate of candidateNames(name, config)) {
+      signal.throwIfAborted();
+      try {
+        const records = await this.#client.query(candidate, this.#config.type, config, signal);
+        if (records !== undefined) return records;
+      } catch (error) {
+        failure ??= error;
+      }
+    }
+    if (failure === undefined) return [];
+    throw new DnsError(
+      `could not resolve ${JSON.stringify(name)}: all servers responded with errors to at least one search domain: ${errorText(failure)}`,
+    );
+  }
+
   async #readConfig(): Promise<ResolverConfig> {
     try {
-      return parseResolvConf(await readFile(this.#resolver.configFile, 'utf8'));
+      const config = parseResolvConf(await readFile(this.#configFile, 'utf8'));
+      return { ...config, timeoutMs: Math.max(timeoutMsMin, config.timeoutMs) };
     } catch (cause) {
       throw new DnsError(`could not load resolv.conf: ${errorText(cause)}`, { cause });
     }

@@ -21,6 +21,8 @@ export interface Reply {
   readonly code?: number;
   readonly records?: readonly Answered[];
   readonly isTruncated?: boolean;
+  /** Over UDP only. */
+  readonly delayMs?: number;
   /** Sent in place of all of the above. */
   readonly raw?: (query: Buffer) => Buffer;
 }
@@ -42,21 +44,23 @@ export const typeCodes: Readonly<Record<string, number>> = codes;
 
 export async function startDnsServer(zone: Zone, host = '127.0.0.1', port = 0): Promise<DnsTestServer> {
   const questions: Question[] = [];
-  const response = (query: Buffer, transport: Question['transport']): Buffer | undefined => {
+  const response = (query: Buffer, transport: Question['transport']): [Buffer?, number?] => {
     const { name, type, end } = readQuestion(query);
     const question = { name, type, transport };
     questions.push(question);
     const reply = server.zone(question);
-    return reply === undefined ? undefined : encodeReply(query, end, reply);
+    return reply === undefined ? [] : [encodeReply(query, end, reply), reply.delayMs ?? 0];
   };
-  const tcp = createServer((socket) => serveConnection(socket, (query) => response(query, 'tcp')));
+  const tcp = createServer((socket) => serveConnection(socket, (query) => response(query, 'tcp')[0]));
   tcp.listen(port, host);
   await once(tcp, 'listening');
   const bound = (tcp.address() as { port: number }).port;
   const udp = createSocket('udp4');
   udp.on('message', (query, from) => {
-    const reply = response(query, 'udp');
-    if (reply !== undefined) udp.send(reply, from.port, from.address);
+    const [reply, delayMs] = response(query, 'udp');
+    const send = (): void => void (reply && tcp.listening && udp.send(reply, from.port, from.address));
+    if (delayMs) setTimeout(send, delayMs);
+    else send();
   });
   udp.bind(bound, host);
   await once(udp, 'listening');

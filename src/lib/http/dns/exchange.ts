@@ -1,35 +1,35 @@
 /** One question to one server: by datagram, and again over a connection when the answer did not fit. */
 import { createSocket } from 'node:dgram';
 import { connect, isIPv6 } from 'node:net';
-import type { Clock, Random } from '../../../lib/base/index.ts';
-import { DnsError } from '../errors.ts';
+import type { Clock, Random } from '../../base/index.ts';
+import { DnsError, DnsTimeoutError } from './errors.ts';
+import type { DnsServer } from './resolv_conf.ts';
 import {
   type DnsRecord,
   decodeAnswers,
   decodeHeader,
   encodeQuery,
-  headerBytes,
+  isAnswerTo,
+  responseCodes,
   type RecordType,
 } from './message.ts';
 
-/** As Prometheus' resolver waits, for each of connecting, writing and reading; here for the whole exchange. */
-const exchangeDeadlineMs = 2_000;
 const idMax = 0x1_0000;
 
-export interface DnsServer {
-  readonly host: string;
-  readonly port: number;
-}
-
-export interface ExchangeDeps {
+interface ExchangeDeps {
   readonly clock: Clock;
   readonly random: Random;
-  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+  readonly usesTcp: boolean;
+  readonly acceptsPart: boolean;
+  readonly signal: AbortSignal | undefined;
 }
 
-export interface DnsAnswer {
-  readonly code: number;
-  readonly records: readonly DnsRecord[];
+/** With neither field, the name does not exist. */
+interface DnsAnswer {
+  /** Why another server must be asked, in Go's words. */
+  readonly failure?: string;
+  readonly records?: readonly DnsRecord[];
 }
 
 /** Rejects when the server does not answer in time, or not in DNS. */
@@ -39,15 +39,18 @@ export async function queryServer(
   type: RecordType,
   deps: ExchangeDeps,
 ): Promise<DnsAnswer> {
-  const { random } = deps;
-  const datagram = encodeQuery(random.below(idMax), name, type, true);
-  let answer = await inTime(deps, (end) => queryOverUdp(server, datagram, end));
-  if (decodeHeader(answer).isTruncated) {
-    const query = encodeQuery(random.below(idMax), name, type, false);
-    answer = await inTime(deps, (end) => queryOverTcp(server, query, end));
-    if (decodeHeader(answer).isTruncated) throw new DnsError('the answer is cut off over TCP too');
-  }
-  return { code: decodeHeader(answer).code, records: decodeAnswers(answer) };
+  const ask = (over: typeof queryOverUdp, edns: boolean): Promise<Buffer> => {
+    const query = encodeQuery(deps.random.below(idMax), name, type, edns);
+    return inTime(deps, (end) => over(server, query, end));
+  };
+  let answer = deps.usesTcp ? undefined : await ask(queryOverUdp, true);
+  if (answer && decodeHeader(answer).code === responseCodes.formatError) answer = await ask(queryOverUdp, false);
+  if (answer === undefined || decodeHeader(answer).isTruncated) answer = await ask(queryOverTcp, false);
+  const { code, isLame, isTruncated } = decodeHeader(answer);
+  if (code === responseCodes.nameError) return {};
+  if (code !== responseCodes.success) return { failure: 'server misbehaving' };
+  if (isTruncated && !deps.acceptsPart) return { failure: 'the response is truncated over TCP too' };
+  return isLame ? { failure: 'lame referral' } : { records: decodeAnswers(answer) };
 }
 
 /** What an exchange calls when it is over; `close` is called in any case, once. */
@@ -57,19 +60,19 @@ interface Ending {
   readonly failed: (reason: Error) => void;
 }
 
-function inTime({ clock, signal }: ExchangeDeps, run: (end: Ending) => void): Promise<Buffer> {
+function inTime({ clock, signal, timeoutMs }: ExchangeDeps, run: (end: Ending) => void): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     let close = (): void => undefined;
     const finish = (settle: () => void): void => {
       timer.cancel();
-      signal.removeEventListener('abort', onAbort);
+      signal?.removeEventListener('abort', onAbort);
       close();
       settle();
     };
     const failed = (reason: Error): void => finish(() => reject(reason));
     const onAbort = (): void => failed(new DnsError('given up'));
-    const timer = clock.after(exchangeDeadlineMs, () => failed(new DnsError('no answer in time')));
-    signal.addEventListener('abort', onAbort, { once: true });
+    const timer = clock.after(timeoutMs, () => failed(new DnsTimeoutError()));
+    signal?.addEventListener('abort', onAbort, { once: true });
     run({
       close: (closeNow) => {
         close = closeNow;
@@ -77,7 +80,7 @@ function inTime({ clock, signal }: ExchangeDeps, run: (end: Ending) => void): Pr
       done: (answer) => finish(() => resolve(answer)),
       failed,
     });
-    if (signal.aborted) onAbort();
+    if (signal?.aborted) onAbort();
   });
 }
 
@@ -88,7 +91,7 @@ function queryOverUdp({ host, port }: DnsServer, query: Buffer, { close, done, f
     if (isOpen) socket.close();
     isOpen = false;
   });
-  socket.on('error', failed);
+  socket.on('error', (error: NodeJS.ErrnoException) => failed(error.code === 'ECONNREFUSED' ? new DnsError(`read udp ${host}:${port}: connection refused`) : error));
   // Connected, so that only this server is heard; an answer to something else is passed over.
   socket.on('message', (message) => {
     if (isAnswerTo(query, message)) done(message);
@@ -117,10 +120,4 @@ function queryOverTcp({ host, port }: DnsServer, query: Buffer, { close, done, f
     if (!isAnswerTo(query, message)) failed(new DnsError('the answer is to another question'));
     else done(message);
   });
-}
-
-function isAnswerTo(query: Buffer, message: Buffer): boolean {
-  if (message.length < headerBytes) return false;
-  const { isResponse, id } = decodeHeader(message);
-  return isResponse && id === query.readUInt16BE(0);
 }

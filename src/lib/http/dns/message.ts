@@ -1,21 +1,18 @@
-/**
- * DNS queries and responses. Discovery does not use the platform's resolver, which has its own cache and hides the difference
- * between an unknown name and a failing server.
- */
+/** DNS queries and responses. */
 import { isIPv4 } from 'node:net';
 import { type Answer, decode, encode, RECURSION_DESIRED } from 'dns-packet';
-import { errorText } from '../../../lib/base/index.ts';
-import { DnsError } from '../errors.ts';
+import { errorText } from '../../base/index.ts';
+import { DnsError } from './errors.ts';
 
 export type RecordType = 'A' | 'NS' | 'MX' | 'AAAA' | 'SRV';
 
-/** What a server may send in one datagram when it knows EDNS (RFC 6891). */
-const datagramBytesMax = 4096;
-export const headerBytes = 12;
+/** What a server may send in one datagram when it knows EDNS (RFC 6891). A larger one may be fragmented and lost. */
+const datagramBytesMax = 1232;
+const headerBytes = 12;
 const labelBytesMax = 63;
 const nameBytesMax = 255;
 
-export const responseCodes = { success: 0, nameError: 3 } as const;
+export const responseCodes = { success: 0, formatError: 1, nameError: 3 } as const;
 
 /** Names are rooted, with a dot at the end, and escaped as in zone files. */
 export type DnsRecord =
@@ -29,6 +26,8 @@ export interface DnsHeader {
   readonly id: number;
   readonly isResponse: boolean;
   readonly isTruncated: boolean;
+  /** The server neither knows the zone nor recurses, and has sent no records. */
+  readonly isLame: boolean;
   readonly code: number;
 }
 
@@ -75,8 +74,21 @@ export function decodeHeader(message: Buffer): DnsHeader {
     id: message.readUInt16BE(0),
     isResponse: (flags & 0x8000) !== 0,
     isTruncated: (flags & 0x0200) !== 0,
+    isLame: (flags & 0x0480) === 0 && message.readUInt16BE(6) === 0 && message.readUInt16BE(10) === 0,
     code: flags & 0x0f,
   };
+}
+
+/** Compares the ID and the question. Some servers leave the question out when they fail. */
+export function isAnswerTo(query: Buffer, message: Buffer): boolean {
+  if (message.length < headerBytes) return false;
+  const { isResponse, id, code, isTruncated } = decodeHeader(message);
+  if (!isResponse || id !== query.readUInt16BE(0)) return false;
+  if (message.readUInt16BE(4) === 0) return isTruncated || (code !== responseCodes.success && code !== responseCodes.nameError);
+  // The name's final zero, the type and the class.
+  const end = query.indexOf(0, headerBytes) + 5;
+  const questionOf = (bytes: Buffer): string => bytes.toString('latin1', headerBytes, end).toLowerCase();
+  return questionOf(query) === questionOf(message);
 }
 
 /** The records of the answer section. Throws DnsError. */

@@ -3,7 +3,8 @@
  * a pool that the whole process shares, and most of these names do not exist, so they are tried one at a time.
  */
 import type { LookupAddress } from 'node:dns';
-import { systemClock } from '../base/index.ts';
+import { systemClock } from '../../base/index.ts';
+import { within } from './client.ts';
 
 export type SystemLookup = (host: string) => Promise<LookupAddress[]>;
 
@@ -27,9 +28,7 @@ export class SystemLookups {
     if (this.#found.has(host)) return this.#ask(host);
     if (this.#queued.size >= namesMax) return [];
     const result = this.#queued.get(host) ?? this.#enqueue(host);
-    const late = Promise.withResolvers<LookupAddress[]>();
-    const timer = systemClock.after(this.#waitMs, () => late.resolve([]));
-    return Promise.race([result, late.promise]).finally(() => timer.cancel());
+    return (await within(systemClock, this.#waitMs, result)) ?? [];
   }
 
   #enqueue(host: string): Promise<LookupAddress[]> {
