@@ -150,7 +150,10 @@ export class AlertService {
       clock: deps.clock,
       log: deps.log,
     });
-    deps.peers?.serve(() => (this.#isStopping || deps.isShadow ? undefined : this.#dispatching?.notifiers), (send) => this.#reportLate([send]));
+    deps.peers?.serve(
+      () => (this.#isStopping || deps.isShadow ? undefined : this.#dispatching?.notifiers),
+      (send) => this.#reportLate([send]),
+    );
     deps.quorum.onChange(() => this.#follow());
     deps.link.registerCodec(alertLeaderKind, alertLeaderMessages);
     deps.cluster.events.subscribe({
@@ -347,7 +350,9 @@ export class AlertService {
       this.#failures.failed(destination, message, true);
       retries.onRetry(message);
     };
-    const failure = await this.#untilEdited(request, (edited) => this.#send(request, AbortSignal.any([signal, edited]), { ...retries, onRetry }));
+    const failure = await this.#untilEdited(request, (edited) =>
+      this.#send(request, AbortSignal.any([signal, edited]), { ...retries, onRetry }),
+    );
     if (failure === undefined) this.#failures.succeeded(destination);
     else if (failure.reason !== 'contextCanceled') this.#failures.failed(destination, failure.message);
     return failure;

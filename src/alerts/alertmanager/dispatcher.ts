@@ -498,7 +498,10 @@ export class Dispatcher {
     if (flight === undefined || flight.phase !== 'intent') return [];
     const fields = { receiver, groupKey: record.intent.groupKey };
     if (this.#options.onQuorumLoss === 'hold') {
-      return [warning('notification held back: its intent could not be committed', fields), ...this.#conclude(key, false, nowMs)];
+      return [
+        warning('notification held back: its intent could not be committed', fields),
+        ...this.#conclude(key, false, nowMs),
+      ];
     }
     flight.phase = 'sending';
     return [
@@ -529,13 +532,27 @@ export class Dispatcher {
     }
     const known = this.#entry(late);
     if (known === undefined || !spans(send, known.timestampMs)) return [];
-    const stored = (fingerprints: readonly string[]): StoredAlert[] => fingerprints.flatMap((each) => this.#alerts.get(each) ?? []);
+    const stored = (fingerprints: readonly string[]): StoredAlert[] =>
+      fingerprints.flatMap((each) => this.#alerts.get(each) ?? []);
     const [{ labels } = {}] = stored([...late.firing, ...known.firing]);
-    const route = labels && this.#root.match(labels).find((one) => one.options.receiver === late.receiver && groupKey(one, one.groupLabels(labels)) === late.groupKey);
+    const route =
+      labels &&
+      this.#root
+        .match(labels)
+        .find(
+          (one) =>
+            one.options.receiver === late.receiver &&
+            groupKey(one, one.groupLabels(labels)) === late.groupKey,
+        );
     if (labels === undefined || route === undefined) return [];
     const resolved = stored(late.firing).filter((alert) => isResolved(alert, nowMs));
     const ended = this.#muting.filter(resolved, route.options, nowMs, () => undefined);
-    const record = correctionOf(send, known, ended.map(({ fingerprint }) => fingerprint), nowMs);
+    const record = correctionOf(
+      send,
+      known,
+      ended.map(({ fingerprint }) => fingerprint),
+      nowMs,
+    );
     if (record === undefined) return [];
     // A copy, or a flush that is still under way would remove the alert as announced.
     const effects = ended.flatMap((alert) => this.#insert({ ...alert }, route, nowMs));
@@ -544,7 +561,9 @@ export class Dispatcher {
     this.#uncommitted.keep(integrationId(late), record);
     this.#flushSoon(group, nowMs);
     const fields = { receiver: late.receiver, groupKey: late.groupKey };
-    return [warning('An outdated notification may have arrived late; sending the current state again', fields)];
+    return [
+      warning('An outdated notification may have arrived late; sending the current state again', fields),
+    ];
   }
 
   #flushSoon(group: AggregationGroup, nowMs: number): void {

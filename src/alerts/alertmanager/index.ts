@@ -34,6 +34,7 @@ export {
 } from './errors.ts';
 export { fingerprint } from './fingerprint.ts';
 export { confinedConsumerPrefix } from './inhibit.ts';
+export { type LateSend, lateSend } from './late_sends.ts';
 export { parseMatcher } from './matcher_text.ts';
 export { compileMatchers } from './matchers.ts';
 export { type AlertmanagerMetrics, createAlertmanagerMetrics, registerStateMetrics } from './metrics.ts';
@@ -92,4 +93,3 @@ export {
   statusView,
 } from './views.ts';
 export { type Addition, withAdditions } from './whole_config.ts';
-export { type LateSend, lateSend } from './late_sends.ts';

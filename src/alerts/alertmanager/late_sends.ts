@@ -24,7 +24,12 @@ export const spans = ({ entry, endedAtMs }: LateSend, timeMs: number): boolean =
  * Logs the late notification as the last one, so that the next flush finds the difference, also on another leader. It
  * may not have arrived, so it adds only those firing alerts that have `ended`: another would never be announced.
  */
-export function correctionOf({ entry: late }: LateSend, known: LogEntry, ended: readonly string[], nowMs: number): Outcome | undefined {
+export function correctionOf(
+  { entry: late }: LateSend,
+  known: LogEntry,
+  ended: readonly string[],
+  nowMs: number,
+): Outcome | undefined {
   const announced = new Set(known.firing);
   const common = late.firing.filter((each) => announced.has(each));
   const reopened = ended.filter((each) => !announced.has(each));

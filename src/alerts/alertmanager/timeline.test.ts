@@ -446,5 +446,8 @@ test('a late notification is corrected at once, unless it ended earlier or says 
   line.slow = false;
   line.release();
   assert.deepEqual(line.pass(hour), ['team all alerts resolved: -a']);
-  assert.equal(new Set(line.deliveries.map(({ request }) => request.intent.key)).size, line.deliveries.length);
+  assert.equal(
+    new Set(line.deliveries.map(({ request }) => request.intent.key)).size,
+    line.deliveries.length,
+  );
 });

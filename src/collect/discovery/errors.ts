@@ -9,7 +9,6 @@ export class BadTargetsError extends CodedError {
   }
 }
 
-
 /** No list of targets came from a URL. */
 export class HttpDiscoveryError extends CodedError {
   override readonly name = 'HttpDiscoveryError';

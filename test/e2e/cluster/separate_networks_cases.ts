@@ -65,9 +65,12 @@ test('three networks', async (context) => {
   const nodes = await startNodes(context);
   const [first] = nodes.all as [TestNode];
   await context.test('every target is up and scraped once in each interval', async () => {
-    await sleep(6 * intervalMs);
+    const [requests, scrapes] = ['requests[1m] offset 10s', 'count_over_time(up[1m] offset 10s)'];
+    // A scrape that starts late can cross an end of the range.
+    const regular = `abs(${scrapes} - 4) <= 1 and max_over_time(${requests}) - min_over_time(${requests}) == ${scrapes} - 1`;
+    await sleep(120_000);
     assert.equal(await count(first, 'min_over_time(up[1m]) == 1'), 3_000);
-    assert.equal(await count(first, 'round(increase(requests[1m] offset 5s)) == 4'), 3_000);
+    assert.equal(await count(first, regular), 3_000);
     for (const { labels, node, fetchedBy, fetchReason = '' } of await targets(`http://${first.address}`)) {
       assert.equal(fetchedBy ?? node, labels['network']);
       assert.match(fetchReason, fetchedBy ? /context deadline exceeded/ : /^$/);
@@ -81,10 +84,11 @@ test('three networks', async (context) => {
       await sleep(intervalMs);
       await node.restart();
       await node.replicated(3);
-      await sleep(2 * intervalMs);
+      await sleep(intervalMs);
+      const areAllUp = async () => (await count(first, 'last_over_time(up[20s]) == 1')) === 3_000;
+      await first.waitFor('all are up again', areAllUp, undefined, 3_000);
       const others = `up{network!="${node.id}"}[${Date.now() - startMs}ms]`;
       assert.equal(await count(first, `min_over_time(${others}) == 1`), 2_000);
-      assert.equal(await count(first, 'last_over_time(up[20s]) == 1'), 3_000);
     });
   await context.test('dead targets cost at most twice the connections', async (dead) => {
     let connections = 0;

@@ -61,7 +61,9 @@ export class EgressScene {
   }
 
   get leader(): VirtualNode {
-    return this.cluster.nodes.find((node) => node !== this.paused && node.cluster?.raft.isLeader()) as VirtualNode;
+    return this.cluster.nodes.find(
+      (node) => node !== this.paused && node.cluster?.raft.isLeader(),
+    ) as VirtualNode;
   }
 
   get demoted(): readonly string[] {
@@ -103,11 +105,18 @@ export class EgressScene {
     await this.cluster.pause(10_000);
   }
 
-  async configurePager(path: string, groupInterval = '5m', nodes: readonly VirtualNode[] = this.cluster.nodes): Promise<void> {
+  async configurePager(
+    path: string,
+    groupInterval = '5m',
+    nodes: readonly VirtualNode[] = this.cluster.nodes,
+  ): Promise<void> {
     const route = { receiver: 'pager', group_by: ['id'], group_wait: '1s', group_interval: groupInterval };
     for (const node of nodes) {
       const receivers = [
-        { name: 'pager', webhook_configs: [{ url: `http://127.0.0.1:1${path}`, http_config: signedBy(node) }] },
+        {
+          name: 'pager',
+          webhook_configs: [{ url: `http://127.0.0.1:1${path}`, http_config: signedBy(node) }],
+        },
       ];
       await node.reload({ alertmanager: JSON.stringify({ route, receivers }) });
     }
@@ -121,14 +130,23 @@ export class EgressScene {
     return this.received.splice(0);
   }
 
-  async #exchange({ hostname, pathname: path }: URL, { headers, body, signal }: ExchangeOptions): Promise<Reply> {
+  async #exchange(
+    { hostname, pathname: path }: URL,
+    { headers, body, signal }: ExchangeOptions,
+  ): Promise<Reply> {
     const all = new Headers(headers);
     const by = all.get('authorization')?.replace('Bearer ', '') ?? '';
     const { egress, clock } = this.cluster.world;
     await egress.failure(by, hostname, clock, connectTimeoutMs, signal);
     await this.beforeSend?.(by);
     const status = /"status":"(\w+)/.exec(String(body))?.[1];
-    this.received.push({ by, path, status, key: all.get(idempotencyHeader) ?? undefined, bytes: body?.length ?? 0 });
+    this.received.push({
+      by,
+      path,
+      status,
+      key: all.get(idempotencyHeader) ?? undefined,
+      bytes: body?.length ?? 0,
+    });
     await delay(clock, this.responseMsFor(by, path), signal);
     return { status: this.statusFor(by, path), headers: this.responseHeaders };
   }

@@ -85,7 +85,11 @@ scenario(
   async (scene, { world }) => {
     const senders = async (ids: string, ms: number) => (await scene.page(ids, ms)).map(({ by }) => by);
     await scene.addPager();
-    for (const [id, ms, requests] of [['a', 14_000, 1], ['b', 20_000, 2], ['c', 70_000, 3]] as const) {
+    for (const [id, ms, requests] of [
+      ['a', 14_000, 1],
+      ['b', 20_000, 2],
+      ['c', 70_000, 3],
+    ] as const) {
       scene.responseMsFor = () => ms;
       assert.equal((await senders(id, ms + 5_000)).length, requests);
       assert.equal(await scene.status(), '');
@@ -107,19 +111,36 @@ scenario(
 );
 
 for (const groupInterval of ['5m', '2s'])
-  scenario(`pages: a peer sends when the leader's proxy hangs, at an interval of ${groupInterval}`, {}, async (scene) => {
-    await scene.addPager(groupInterval);
-    const { id } = scene.leader;
-    scene.responseMsFor = (by) => (by === id ? 1e7 : 10);
-    const pages = await scene.page('1', 16_500);
-    assert.deepEqual(pages.map(({ by, key }) => [by === id, key]), [[true, pages[0]?.key], [false, pages[0]?.key]]);
-    assert.match(await scene.status(), new RegExp(`^destination_unreachable: ${id} failed to reach the receiver[^\\n]*$`));
-    assert.deepEqual((await scene.page('2', 20_000)).map(({ by }) => by), [pages[1]?.by]);
-  });
+  scenario(
+    `pages: a peer sends when the leader's proxy hangs, at an interval of ${groupInterval}`,
+    {},
+    async (scene) => {
+      await scene.addPager(groupInterval);
+      const { id } = scene.leader;
+      scene.responseMsFor = (by) => (by === id ? 1e7 : 10);
+      const pages = await scene.page('1', 16_500);
+      assert.deepEqual(
+        pages.map(({ by, key }) => [by === id, key]),
+        [
+          [true, pages[0]?.key],
+          [false, pages[0]?.key],
+        ],
+      );
+      assert.match(
+        await scene.status(),
+        new RegExp(`^destination_unreachable: ${id} failed to reach the receiver[^\\n]*$`),
+      );
+      assert.deepEqual(
+        (await scene.page('2', 20_000)).map(({ by }) => by),
+        [pages[1]?.by],
+      );
+    },
+  );
 
 scenario("pages: the retry is another node's, and Retry-After binds all", {}, async (scene) => {
   await scene.addPager();
-  const areOwn = async (ids: string, ms: number) => (await scene.page(ids, ms)).map(({ by }) => by === scene.leader.id);
+  const areOwn = async (ids: string, ms: number) =>
+    (await scene.page(ids, ms)).map(({ by }) => by === scene.leader.id);
   for (const [i, status] of [503, 407, 403].entries()) {
     await scene.configurePager(`/${status}`);
     scene.statusFor = (by) => (by === scene.leader.id ? status : 200);
@@ -141,29 +162,40 @@ scenario('pages: a corrected URL is used at once', {}, async (scene) => {
     await scene.configurePager(wrong);
     await scene.page(`${i}`, 10_000);
     await scene.configurePager('/right');
-    assert.deepEqual((await scene.page('', 1_000)).map(({ path }) => path), ['/right'], wrong);
+    assert.deepEqual(
+      (await scene.page('', 1_000)).map(({ path }) => path),
+      ['/right'],
+      wrong,
+    );
   }
 });
 
 for (const sender of ['leader', 'peer'])
-  scenario(`pages: "resolved" is the last message although a paused ${sender} sends "firing" late`, {}, async (scene, cluster) => {
-    await scene.addPager('2s');
-    if (sender === 'peer') scene.block(scene.leader.id, 'refused');
-    const woken = Promise.withResolvers<void>();
-    scene.beforeSend = (id) => {
-      scene.beforeSend = undefined;
-      scene.paused = cluster.node(id);
-      scene.paused.pause();
-      return woken.promise;
-    };
-    const statuses = async (...page: Parameters<typeof scene.page>) => (await scene.page(...page)).map(({ status }) => status);
-    assert.deepEqual(await statuses('1', 18_000), ['firing']);
-    assert.deepEqual(await statuses('1', 3_000, new Date(cluster.world.clock.nowMs()).toISOString()), ['resolved']);
-    scene.paused?.resume();
-    woken.resolve();
-    assert.deepEqual(await statuses('', 10_000), ['firing', 'resolved']);
-    assert.deepEqual(await statuses('1', 5_000), ['firing']);
-  });
+  scenario(
+    `pages: "resolved" is the last message although a paused ${sender} sends "firing" late`,
+    {},
+    async (scene, cluster) => {
+      await scene.addPager('2s');
+      if (sender === 'peer') scene.block(scene.leader.id, 'refused');
+      const woken = Promise.withResolvers<void>();
+      scene.beforeSend = (id) => {
+        scene.beforeSend = undefined;
+        scene.paused = cluster.node(id);
+        scene.paused.pause();
+        return woken.promise;
+      };
+      const statuses = async (...page: Parameters<typeof scene.page>) =>
+        (await scene.page(...page)).map(({ status }) => status);
+      assert.deepEqual(await statuses('1', 18_000), ['firing']);
+      assert.deepEqual(await statuses('1', 3_000, new Date(cluster.world.clock.nowMs()).toISOString()), [
+        'resolved',
+      ]);
+      scene.paused?.resume();
+      woken.resolve();
+      assert.deepEqual(await statuses('', 10_000), ['firing', 'resolved']);
+      assert.deepEqual(await statuses('1', 5_000), ['firing']);
+    },
+  );
 
 /** The hosts with an `up` of 0 in the past time. */
 async function downWithin({ leader, cluster }: EgressScene, ms: number) {

@@ -68,7 +68,9 @@ export class Attempts {
     if (started === undefined) return Promise.race(this.#open.values());
     const overdue = Promise.withResolvers<false>();
     const timer = clock.after(overdueMs, () => {
-      const error = new NotifyError('other', true, `no response within ${overdueMs / 1000} s`, { isUnanswered: true });
+      const error = new NotifyError('other', true, `no response within ${overdueMs / 1000} s`, {
+        isUnanswered: true,
+      });
       senders.failed(started, error, overdueMs);
       onOverdue?.(error);
       overdue.resolve(false);

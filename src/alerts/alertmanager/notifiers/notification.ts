@@ -125,11 +125,13 @@ export class Notification {
     const { routeLabels = {} } = this.payload;
     const routeLabel = (name: string): string =>
       (Object.hasOwn(routeLabels, name) && routeLabels[name]) || '';
-    return this.#context.templates.expand(template, format, data, this.signal, routeLabel).catch((error: unknown) => {
-      const err = exceededLimit(error);
-      if (err === undefined) throw error;
-      this.warn('A notification template exceeded a limit; sending a plain message instead', { err });
-      return plainMessage(this.payload, format, err);
-    });
+    return this.#context.templates
+      .expand(template, format, data, this.signal, routeLabel)
+      .catch((error: unknown) => {
+        const err = exceededLimit(error);
+        if (err === undefined) throw error;
+        this.warn('A notification template exceeded a limit; sending a plain message instead', { err });
+        return plainMessage(this.payload, format, err);
+      });
   }
 }

@@ -10,6 +10,7 @@ import type { WebhookConfig } from '../config.ts';
 import type { NotifyRequest } from '../effects.ts';
 import { createAlertmanagerMetrics } from '../metrics.ts';
 import { alertmanagerConfig, plainHttp, receiverConfig, webhookConfig } from '../testing/config.ts';
+import { overdueMs } from './attempts.ts';
 import { Notifiers } from './notifiers.ts';
 
 interface Received {
@@ -64,6 +65,7 @@ class JumpClock implements Clock {
       this.#deadline = { atMs: this.time + delayMs, run };
       return { cancel: () => undefined };
     }
+    if (delayMs === overdueMs) return { cancel: () => undefined };
     this.pauses.push(delayMs);
     const { atMs, run: expire } = this.#deadline;
     this.time = Math.min(atMs, this.time + delayMs);

@@ -170,15 +170,21 @@ export class Notifiers {
           : (this.#deps.peers?.attempt(node, request, limited, receiverData) ?? false);
       let attempt = 0;
       const failed = (error: NotifyError): void => {
-          attempt++;
-          if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
-          log.warn(
-            { receiver, integration, groupKey, attempt, err: error.message },
-            'notify attempt failed, will retry later',
-          );
-          retries?.onRetry(`${integration}: ${error.message}`);
+        attempt++;
+        if (error.retryAfterMs !== undefined) deadline.outlast(error.retryAfterMs);
+        log.warn(
+          { receiver, integration, groupKey, attempt, err: error.message },
+          'notify attempt failed, will retry later',
+        );
+        retries?.onRetry(`${integration}: ${error.message}`);
       };
-      const terms = { senders: target.senders, clock, signal: limited, stop: retries?.stop, onOverdue: failed };
+      const terms = {
+        senders: target.senders,
+        clock,
+        signal: limited,
+        stop: retries?.stop,
+        onOverdue: failed,
+      };
       failure = await this.#retry(target, new Attempts(attemptOn, terms), limited, stop, failed);
     } finally {
       ended.abort();

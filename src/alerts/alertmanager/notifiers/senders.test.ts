@@ -50,7 +50,11 @@ test('no further node sends what a peer got a redirect for', async () => {
     throw node === here ? new Error('no such file') : new NotifyError('other', false, 'redirected');
   };
   const senders = new Senders(() => ['b', 'c'], systemClock);
-  const attempts = new Attempts(attempt, { senders, clock: systemClock, signal: new AbortController().signal });
+  const attempts = new Attempts(attempt, {
+    senders,
+    clock: systemClock,
+    signal: new AbortController().signal,
+  });
   await assert.rejects(attempts.next(), /redirected/);
   assert.deepEqual(tried, [here, 'b']);
 });

@@ -85,7 +85,8 @@ export class Senders {
     }
     const nowMs = this.#clock.monotonicMs();
     const untilMs = nowMs + (error.retryAfterMs ?? 0);
-    if (untilMs > Math.max(nowMs, this.#wait?.untilMs ?? nowMs)) this.#wait = { node, untilMs, refusal: error };
+    if (untilMs > Math.max(nowMs, this.#wait?.untilMs ?? nowMs))
+      this.#wait = { node, untilMs, refusal: error };
     this.#passOn(node);
     if (node !== here) this.#failuresInRow = 0;
     else {

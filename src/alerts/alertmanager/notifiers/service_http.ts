@@ -65,7 +65,9 @@ export class ServiceHttp {
     const reason = status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
     const redirect =
       status < 400 && 'location' in response.headers ? ' (a redirect that was not followed)' : '';
-    const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`, { isUnanswered: denialStatuses.includes(status) });
+    const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`, {
+      isUnanswered: denialStatuses.includes(status),
+    });
     const waitMs = retryAfterMs(response, clock.nowMs()) ?? request.retryAfterMs?.(response);
     if (!retry || waitMs === undefined) throw refusal;
     throw this.#throttle.hold(request.url, refusal, waitMs, clock.monotonicMs());

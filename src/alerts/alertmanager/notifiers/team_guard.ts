@@ -74,7 +74,10 @@ export class TeamGuard {
     this.#pace ??= new Pace(clock, new AbortController().signal);
     const endMs = Math.min(2 * runMsMax, Math.max(runMsMax, used.runMs + reserve.runMs));
     const lengthLeft = limits.outputLengthMax - used.length;
-    const outputLengthMax = Math.min(limits.outputLengthMax + lengthLeft, Math.max(lengthLeft, reserve.length));
+    const outputLengthMax = Math.min(
+      limits.outputLengthMax + lengthLeft,
+      Math.max(lengthLeft, reserve.length),
+    );
     let sinceMs = cpuMs();
     let chargedMs = clock.monotonicMs();
     const charge = (): void => {
@@ -87,7 +90,10 @@ export class TeamGuard {
       // Reading the CPU time is a system call.
       if (clock.monotonicMs() - chargedMs >= 1) charge();
       signal.throwIfAborted();
-      if (used.runMs > endMs) throw new TemplateLimitError(`the notification's templates take more than ${runMsMax} ms of CPU time`);
+      if (used.runMs > endMs)
+        throw new TemplateLimitError(
+          `the notification's templates take more than ${runMsMax} ms of CPU time`,
+        );
     };
     const pauseIfDue = (): Promise<void> | undefined => {
       const pause = this.#pace?.pauseIfDue();
@@ -97,7 +103,9 @@ export class TeamGuard {
       });
     };
     const bounds = { limits: { ...limits, outputLengthMax }, timer: { check, pauseIfDue } };
-    const output = await this.#templates.expand(template, format, data, signal, routeLabel, bounds).finally(charge);
+    const output = await this.#templates
+      .expand(template, format, data, signal, routeLabel, bounds)
+      .finally(charge);
     used.length += output.length;
     return output;
   }

@@ -241,7 +241,10 @@ test('templates share a limit of CPU time and of output, beyond which a plain me
   });
   const used = { wallMs: 0, user: 0, system: 0 };
   let cpuStepMs = 0;
-  context.mock.method(process, 'threadCpuUsage', () => ({ ...used, user: (used.user += 1000 * cpuStepMs) }));
+  context.mock.method(process, 'threadCpuUsage', () => {
+    used.user += 1000 * cpuStepMs;
+    return used;
+  });
   const busyClock = { ...systemClock, monotonicMs: () => (used.wallMs += 10) };
   const expand = async (templates: string[], alerts = 1, clock = systemClock) => {
     const payload = JSON.stringify([...templates.map((one, i) => i + one), '{{ .Status }}']);
@@ -253,8 +256,14 @@ test('templates share a limit of CPU time and of output, beyond which a plain me
   const loops = Array(3).fill('{{ range 200 }}{{ end }}');
   assert.equal(await expand(loops, 1, busyClock), '2');
   assert.match(await expand(['{{ template "email.default.html" . }}'], 2_000), /Firing \(2000\)/);
-  assert.match(await expand(Array(5).fill(`{{ range 1000 }}${'x'.repeat(1000)}{{ end }}`), 12), /^\[FIRING\].*12 firing.*and 2 more.*output exceeds/s);
-  assert.match(await expand([`{{ match "(a?){1000}" "${'a'.repeat(3000)}" }}`]), /regular expression is too large/);
+  assert.match(
+    await expand(Array(5).fill(`{{ range 1000 }}${'x'.repeat(1000)}{{ end }}`), 12),
+    /^\[FIRING\].*12 firing.*and 2 more.*output exceeds/s,
+  );
+  assert.match(
+    await expand([`{{ match "(a?){1000}" "${'a'.repeat(3000)}" }}`]),
+    /regular expression is too large/,
+  );
   cpuStepMs = 1;
   assert.match(await expand(loops, 1, busyClock), /plain message.*take more than 1000 ms/);
 });

@@ -13,7 +13,6 @@ import type { DnsSdConfig } from '../config/basic.ts';
 import { RunningDiscovery } from '../testing/running.ts';
 import { createDnsDiscovery } from './discovery.ts';
 
-
 interface World {
   readonly server: DnsTestServer;
   readonly running: RunningDiscovery;
@@ -39,9 +38,7 @@ async function start(
     refreshIntervalMs: 30_000,
     ...config,
   };
-  const running = new RunningDiscovery(context, (deps) =>
-    createDnsDiscovery(all, deps, configFile),
-  );
+  const running = new RunningDiscovery(context, (deps) => createDnsDiscovery(all, deps, configFile));
   return { server, running };
 }
 
@@ -168,13 +165,23 @@ test('what does not fit into a datagram is asked for again by TCP', async (conte
 test('answers that are not DNS are failures', async (context) => {
   const raws: ((query: Buffer) => Buffer)[] = [
     (query) =>
-      Buffer.concat([query.subarray(0, 2), Buffer.from('81800001000100000000', 'hex'), query.subarray(12, -11), Buffer.alloc(40, 0xc0)]),
+      Buffer.concat([
+        query.subarray(0, 2),
+        Buffer.from('81800001000100000000', 'hex'),
+        query.subarray(12, -11),
+        Buffer.alloc(40, 0xc0),
+      ]),
     (query) =>
       Buffer.concat([query.subarray(0, 2), Buffer.from('81800001ffff00000000', 'hex'), query.subarray(12)]),
   ];
-  const { running } = await start(context, { names: ['a'] }, () => ({
-    raw: (query) => (raws.pop() as (typeof raws)[0])(query),
-  }), 'nameserver 127.0.0.1\noptions attempts:1');
+  const { running } = await start(
+    context,
+    { names: ['a'] },
+    () => ({
+      raw: (query) => (raws.pop() as (typeof raws)[0])(query),
+    }),
+    'nameserver 127.0.0.1\noptions attempts:1',
+  );
   assert.deepEqual(await running.next(), []);
   await running.refresh();
   assert.deepEqual(await running.next(), []);

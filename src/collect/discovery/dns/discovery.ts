@@ -5,7 +5,14 @@
  */
 import { readFile } from 'node:fs/promises';
 import { errorText } from '../../../lib/base/index.ts';
-import { candidateNames, DnsClient, DnsError, type DnsRecord, parseResolvConf, type ResolverConfig } from '../../../lib/http/index.ts';
+import {
+  candidateNames,
+  DnsClient,
+  DnsError,
+  type DnsRecord,
+  parseResolvConf,
+  type ResolverConfig,
+} from '../../../lib/http/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
 import type { DnsSdConfig } from '../config/basic.ts';
 import { type DiscoveryDeps, runRefreshLoop } from '../refresh.ts';

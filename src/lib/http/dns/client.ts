@@ -32,9 +32,16 @@ export class DnsClient {
   }
 
   /** The records of a full name, or undefined if it does not exist. Rejects with the last error if no server can tell. */
-  async query(name: string, type: RecordType, config: ResolverConfig, signal?: AbortSignal): Promise<readonly DnsRecord[] | undefined> {
+  async query(
+    name: string,
+    type: RecordType,
+    config: ResolverConfig,
+    signal?: AbortSignal,
+  ): Promise<readonly DnsRecord[] | undefined> {
     let failure: unknown;
-    for await (const outcome of this.#outcomes(config, (server) => this.#ask(server, name, type, config, signal))) {
+    for await (const outcome of this.#outcomes(config, (server) =>
+      this.#ask(server, name, type, config, signal),
+    )) {
       if (!(outcome instanceof Error)) return outcome.records;
       signal?.throwIfAborted();
       failure = outcome;
@@ -42,13 +49,18 @@ export class DnsClient {
     throw failure;
   }
 
-  async *#outcomes({ servers, attempts, rotates }: ResolverConfig, ask: (server: DnsServer) => Promise<Outcome>): AsyncGenerator<Outcome> {
+  async *#outcomes(
+    { servers, attempts, rotates }: ResolverConfig,
+    ask: (server: DnsServer) => Promise<Outcome>,
+  ): AsyncGenerator<Outcome> {
     const first = rotates ? this.#random.below(servers.length) : 0;
     for (let attempt = 0; attempt < attempts; attempt++) {
       const passedOver: Promise<Outcome>[] = [];
       for (const server of [...servers.slice(first), ...servers.slice(0, first)]) {
         const asked = ask(server);
-        const outcome = await (this.#stateOf(server).isSilent ? within(this.#clock, silentWaitMs, asked) : asked);
+        const outcome = await (this.#stateOf(server).isSilent
+          ? within(this.#clock, silentWaitMs, asked)
+          : asked);
         if (outcome === undefined) passedOver.push(asked);
         else yield outcome;
       }
@@ -56,12 +68,25 @@ export class DnsClient {
     }
   }
 
-  async #ask(server: DnsServer, name: string, type: RecordType, { timeoutMs, usesTcp }: ResolverConfig, signal: AbortSignal | undefined): Promise<Outcome> {
+  async #ask(
+    server: DnsServer,
+    name: string,
+    type: RecordType,
+    { timeoutMs, usesTcp }: ResolverConfig,
+    signal: AbortSignal | undefined,
+  ): Promise<Outcome> {
     const state = this.#stateOf(server);
     const { responses } = state;
     try {
       this.#exchange ??= import('./exchange.ts');
-      const deps = { clock: this.#clock, random: this.#random, acceptsPart: this.#acceptsPart, timeoutMs, usesTcp, signal };
+      const deps = {
+        clock: this.#clock,
+        random: this.#random,
+        acceptsPart: this.#acceptsPart,
+        timeoutMs,
+        usesTcp,
+        signal,
+      };
       const { failure, records } = await (await this.#exchange).queryServer(server, name, type, deps);
       state.responses++;
       state.isSilent = false;

@@ -3,16 +3,16 @@ import { createSocket } from 'node:dgram';
 import { connect, isIPv6 } from 'node:net';
 import type { Clock, Random } from '../../base/index.ts';
 import { DnsError, DnsTimeoutError } from './errors.ts';
-import type { DnsServer } from './resolv_conf.ts';
 import {
   type DnsRecord,
   decodeAnswers,
   decodeHeader,
   encodeQuery,
   isAnswerTo,
-  responseCodes,
   type RecordType,
+  responseCodes,
 } from './message.ts';
+import type { DnsServer } from './resolv_conf.ts';
 
 const idMax = 0x1_0000;
 
@@ -44,7 +44,8 @@ export async function queryServer(
     return inTime(deps, (end) => over(server, query, end));
   };
   let answer = deps.usesTcp ? undefined : await ask(queryOverUdp, true);
-  if (answer && decodeHeader(answer).code === responseCodes.formatError) answer = await ask(queryOverUdp, false);
+  if (answer && decodeHeader(answer).code === responseCodes.formatError)
+    answer = await ask(queryOverUdp, false);
   if (answer === undefined || decodeHeader(answer).isTruncated) answer = await ask(queryOverTcp, false);
   const { code, isLame, isTruncated } = decodeHeader(answer);
   if (code === responseCodes.nameError) return {};
@@ -91,7 +92,11 @@ function queryOverUdp({ host, port }: DnsServer, query: Buffer, { close, done, f
     if (isOpen) socket.close();
     isOpen = false;
   });
-  socket.on('error', (error: NodeJS.ErrnoException) => failed(error.code === 'ECONNREFUSED' ? new DnsError(`read udp ${host}:${port}: connection refused`) : error));
+  socket.on('error', (error: NodeJS.ErrnoException) =>
+    failed(
+      error.code === 'ECONNREFUSED' ? new DnsError(`read udp ${host}:${port}: connection refused`) : error,
+    ),
+  );
   // Connected, so that only this server is heard; an answer to something else is passed over.
   socket.on('message', (message) => {
     if (isAnswerTo(query, message)) done(message);

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { systemClock } from '../../base/index.ts';
-import { parsedFile, parseNsswitch } from './system_files.ts';
-import { createLookup } from './lookup.ts';
 import { requestErrorText } from '../request_error.ts';
-import { candidateNames, parseResolvConf } from './resolv_conf.ts';
-import type { SystemLookup } from './system_lookups.ts';
 import { type DnsTestServer, startDnsServer, type Zone } from '../testing/dns_server.ts';
+import { createLookup } from './lookup.ts';
+import { candidateNames, parseResolvConf } from './resolv_conf.ts';
+import { parsedFile, parseNsswitch } from './system_files.ts';
+import type { SystemLookup } from './system_lookups.ts';
 
 const typeA = 1;
 const noSuchName = 3;
@@ -41,8 +41,14 @@ async function begin(
     nsswitch: join(directory, 'nsswitch.conf'),
   };
   await writeFile(files.nsswitch, `passwd: files\nhosts:  ${sources}\n`);
-  await writeFile(files.resolvConf, `options timeout:1 attempts:1\n${firstLines}\nnameserver 127.0.0.1:${dns.port}\nsearch zone.test\n`);
-  await writeFile(files.hosts, '# a comment\n127.0.0.9 Own own.test # another\n::1 own\n127.0.0.8\tboth.test.\r\nbad both.test');
+  await writeFile(
+    files.resolvConf,
+    `options timeout:1 attempts:1\n${firstLines}\nnameserver 127.0.0.1:${dns.port}\nsearch zone.test\n`,
+  );
+  await writeFile(
+    files.hosts,
+    '# a comment\n127.0.0.9 Own own.test # another\n::1 own\n127.0.0.8\tboth.test.\r\nbad both.test',
+  );
   const lookup = createLookup(files, system);
   const find: Find = (host, family = 0) =>
     new Promise((resolve, reject) => {
@@ -148,16 +154,24 @@ test('a silent server is passed over early, until it responds again', async (con
 });
 
 test('quick denials do not shorten the timeout, and concurrent lookups share their queries', async (context) => {
-  const zone: Zone = ({ name }) => (name === 'far.test.' ? { ...found, delayMs: 1_500 } : { code: noSuchName });
+  const zone: Zone = ({ name }) =>
+    name === 'far.test.' ? { ...found, delayMs: 1_500 } : { code: noSuchName };
   const { first, find } = await withFirstServer(context, zone, 'ndots:5 timeout:60');
   assert.deepEqual(await Promise.all([find('far.test'), find('far.test')]), [['10.0.0.1'], ['10.0.0.1']]);
   assert.equal(first.questions.length, 4);
 });
 
 test('attempts and use-vc apply', async (context) => {
-  const { first, find } = await withFirstServer(context, () => ({ code: serverFailure }), 'attempts:3 use-vc timeout:60');
+  const { first, find } = await withFirstServer(
+    context,
+    () => ({ code: serverFailure }),
+    'attempts:3 use-vc timeout:60',
+  );
   await assert.rejects(find('broken.'), { code: 'EAI_AGAIN' });
-  assert.deepEqual(first.questions.map(({ transport }) => transport), Array(6).fill('tcp'));
+  assert.deepEqual(
+    first.questions.map(({ transport }) => transport),
+    Array(6).fill('tcp'),
+  );
 });
 
 test('the sources are asked in the order of nsswitch.conf', async (context) => {
@@ -171,7 +185,12 @@ test('the sources are asked in the order of nsswitch.conf', async (context) => {
     const all = await Promise.all(['both.test', 'own.test', 'up'].map((name) => find(name).catch(() => '-')));
     assert.equal(all.join(' '), expected, sources);
   }
-  for (const text of ['', '#hosts: dns', 'hosts: files resolve', ' hosts:resolve [!UNAVAIL=return] files dns'])
+  for (const text of [
+    '',
+    '#hosts: dns',
+    'hosts: files resolve',
+    ' hosts:resolve [!UNAVAIL=return] files dns',
+  ])
     assert.deepEqual(parseNsswitch(text), ['files', 'dns', 'system']);
 });
 
@@ -180,7 +199,9 @@ test('a file is parsed once for each change', async (context) => {
   context.after(() => rm(directory, { recursive: true }));
   const [path, parsed] = [join(directory, 'hosts'), [] as string[]];
   let nowMs = 0;
-  const read = parsedFile(path, { ...systemClock, monotonicMs: () => (nowMs += 2_000) }, (text) => parsed.push(text));
+  const read = parsedFile(path, { ...systemClock, monotonicMs: () => (nowMs += 2_000) }, (text) =>
+    parsed.push(text),
+  );
   for (const text of ['a', 'bb']) {
     await writeFile(path, text);
     for (let i = 0; i < 3; i++) await Promise.all([read(), read()]);
@@ -191,13 +212,26 @@ test('a file is parsed once for each change', async (context) => {
 });
 
 test('resolv.conf is read as forgivingly as by Go', () => {
-  const text = '; x\r\nnameserver ::1 # y\r\nnameserver dns\nnameserver\ndomain a\nsearch b c\ndomain\noptions ndots:99 odd\noptions timeout:x attempts:3z rotate';
+  const text =
+    '; x\r\nnameserver ::1 # y\r\nnameserver dns\nnameserver\ndomain a\nsearch b c\ndomain\noptions ndots:99 odd\noptions timeout:x attempts:3z rotate';
   assert.deepEqual(parseResolvConf(text), {
-    ...{ servers: [{ host: '::1', port: 53 }], search: ['b', 'c'], dotsMin: 15, timeoutMs: 1_000, attempts: 3 },
+    ...{
+      servers: [{ host: '::1', port: 53 }],
+      search: ['b', 'c'],
+      dotsMin: 15,
+      timeoutMs: 1_000,
+      attempts: 3,
+    },
     ...{ rotates: true, usesTcp: false, isSequential: false },
   });
-  assert.deepEqual(candidateNames('a.b', parseResolvConf(`search .bad ${'x'.repeat(64)} s`)), ['a.b.', 'a.b.s.']);
-  const word = fc.oneof(fc.constantFrom('\nnameserver ', '\noptions ', 'timeout:', 'attempts:', '-1', '1e99'), fc.string());
+  assert.deepEqual(candidateNames('a.b', parseResolvConf(`search .bad ${'x'.repeat(64)} s`)), [
+    'a.b.',
+    'a.b.s.',
+  ]);
+  const word = fc.oneof(
+    fc.constantFrom('\nnameserver ', '\noptions ', 'timeout:', 'attempts:', '-1', '1e99'),
+    fc.string(),
+  );
   const isUsable = (words: string[]) => {
     const { servers, timeoutMs, attempts } = parseResolvConf(words.join(''));
     return servers.length > 0 && timeoutMs >= 1_000 && attempts >= 1;

@@ -65,7 +65,9 @@ class Names {
     this.#fallback = new SystemLookups(system, systemWaitMs);
     this.#sources = parsedFile(files.nsswitch, systemClock, parseNsswitch);
     this.#hosts = parsedFile(files.hosts, systemClock, (text) => parseHosts(text, systemClock));
-    this.#config = parsedFile(files.resolvConf, systemClock, (text) => text === '' ? undefined : parseResolvConf(text, hostname()));
+    this.#config = parsedFile(files.resolvConf, systemClock, (text) =>
+      text === '' ? undefined : parseResolvConf(text, hostname()),
+    );
   }
 
   /** Empty when the name does not exist. Rejects when a server that may have it fails. */
@@ -109,7 +111,9 @@ class Names {
 
   async #inDns(name: string, config: ResolverConfig, failures: unknown[]): Promise<string[]> {
     const query = async (type: 'A' | 'AAAA'): Promise<string[]> => {
-      const records = await this.#client.query(name, type, config).catch((error) => void failures.push(error));
+      const records = await this.#client
+        .query(name, type, config)
+        .catch((error) => void failures.push(error));
       return records?.flatMap((record) => (record.type === type ? record.address : [])) ?? [];
     };
     const ipv4 = query('A');

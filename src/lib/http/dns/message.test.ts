@@ -31,6 +31,10 @@ test('no bytes make reading an answer hang or throw anything but a DNS error', (
 });
 
 test('a response must repeat the ID and the question, in any case', () => {
-  const answers = (id: number, name: string, type: 'A' | 'AAAA') => isAnswerTo(encodeQuery(1, 'a.b.', 'A', true), encodeQuery(id, name, type, false).fill(0x81, 2, 3));
-  assert.deepEqual([answers(1, 'A.b.', 'A'), answers(2, 'a.b.', 'A'), answers(1, 'a.c.', 'A'), answers(1, 'a.b.', 'AAAA')], [true, false, false, false]);
+  const answers = (id: number, name: string, type: 'A' | 'AAAA') =>
+    isAnswerTo(encodeQuery(1, 'a.b.', 'A', true), encodeQuery(id, name, type, false).fill(0x81, 2, 3));
+  assert.deepEqual(
+    [answers(1, 'A.b.', 'A'), answers(2, 'a.b.', 'A'), answers(1, 'a.c.', 'A'), answers(1, 'a.b.', 'AAAA')],
+    [true, false, false, false],
+  );
 });

@@ -84,7 +84,8 @@ export function isAnswerTo(query: Buffer, message: Buffer): boolean {
   if (message.length < headerBytes) return false;
   const { isResponse, id, code, isTruncated } = decodeHeader(message);
   if (!isResponse || id !== query.readUInt16BE(0)) return false;
-  if (message.readUInt16BE(4) === 0) return isTruncated || (code !== responseCodes.success && code !== responseCodes.nameError);
+  if (message.readUInt16BE(4) === 0)
+    return isTruncated || (code !== responseCodes.success && code !== responseCodes.nameError);
   // The name's final zero, the type and the class.
   const end = query.indexOf(0, headerBytes) + 5;
   const questionOf = (bytes: Buffer): string => bytes.toString('latin1', headerBytes, end).toLowerCase();

@@ -31,10 +31,17 @@ const nameLengthMax = 254;
 
 /** Without a search list, the domain of `ownName` is searched. */
 export function parseResolvConf(text: string, ownName = ''): ResolverConfig {
-  const lines = text.split('\n').map((line) => line.replace(/[#;].*/, '').trim().split(/\s+/));
-  const valuesOf = (keyword: string): string[][] => lines.filter(([first]) => first === keyword).map((words) => words.slice(1));
+  const lines = text.split('\n').map((line) =>
+    line
+      .replace(/[#;].*/, '')
+      .trim()
+      .split(/\s+/),
+  );
+  const valuesOf = (keyword: string): string[][] =>
+    lines.filter(([first]) => first === keyword).map((words) => words.slice(1));
   const servers = valuesOf('nameserver').flatMap(([address = '']) => serverAt(address));
-  const [keyword, ...domains] = lines.findLast(([first, value]) => first === 'search' || (first === 'domain' && value)) ?? [];
+  const [keyword, ...domains] =
+    lines.findLast(([first, value]) => first === 'search' || (first === 'domain' && value)) ?? [];
   const search = domains.slice(0, keyword === 'domain' ? 1 : entriesMax);
   const options = valuesOf('options').flat();
   const has = (...names: string[]): boolean => names.some((name) => options.includes(name));
@@ -56,7 +63,8 @@ export function parseResolvConf(text: string, ownName = ''): ResolverConfig {
 
 /** Unlike in Go, an address may have a port. */
 function serverAt(address: string): DnsServer[] {
-  const [, host = address, digits = '53'] = /^\[(.+)\](?::(\d+))?$/.exec(address) ?? /^([^:]+):(\d+)$/.exec(address) ?? [];
+  const [, host = address, digits = '53'] =
+    /^\[(.+)\](?::(\d+))?$/.exec(address) ?? /^([^:]+):(\d+)$/.exec(address) ?? [];
   const port = Number(digits);
   return isIP(host) !== 0 && port > 0 && port <= 0xffff ? [{ host, port }] : [];
 }
@@ -70,6 +78,7 @@ export function candidateNames(name: string, { search, dotsMin }: ResolverConfig
 }
 
 /** Of a name with a dot at the end. */
-export const isDomainName = (name: string): boolean => name.length <= nameLengthMax && /^([^.]{1,63}\.)+$/.test(name);
+export const isDomainName = (name: string): boolean =>
+  name.length <= nameLengthMax && /^([^.]{1,63}\.)+$/.test(name);
 
 const rooted = (name: string): string => (name.endsWith('.') ? name : `${name}.`);

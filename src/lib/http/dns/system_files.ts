@@ -8,7 +8,11 @@ const recheckMs = 1_000;
 const absentCodes: readonly unknown[] = ['ENOENT', 'EACCES', 'EISDIR', 'ENOTDIR'];
 
 /** Parses the file again only when it has changed. A missing file is empty, and a passing error keeps the last contents. */
-export function parsedFile<T>(path: string, clock: Clock, parse: (text: string) => T | Promise<T>): () => Promise<T> {
+export function parsedFile<T>(
+  path: string,
+  clock: Clock,
+  parse: (text: string) => T | Promise<T>,
+): () => Promise<T> {
   let known: { readonly version: string; readonly value: T } | undefined;
   let current: Promise<T>;
   let dueMs = Number.NEGATIVE_INFINITY;
@@ -35,7 +39,10 @@ export function parsedFile<T>(path: string, clock: Clock, parse: (text: string) 
 export const hostKey = (name: string): string => name.toLowerCase().replace(/\.$/, '');
 
 /** The addresses by `hostKey`. Block lists have hundreds of thousands of lines. */
-export async function parseHosts(text: string, clock: Clock): Promise<ReadonlyMap<string, readonly string[]>> {
+export async function parseHosts(
+  text: string,
+  clock: Clock,
+): Promise<ReadonlyMap<string, readonly string[]>> {
   const hosts = new Map<string, string[]>();
   const pace = Pace.ofIngestion(clock);
   for (const line of text.split('\n')) {
