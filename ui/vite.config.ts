@@ -33,12 +33,24 @@ const withoutThemeSchemas: Plugin = {
   },
 };
 
+/** These modules of @grafana/data compile the patterns of transformations, overrides and value mappings. */
+const withBoundedPatterns: Plugin = {
+  name: 'with-bounded-patterns',
+  transform: {
+    filter: { id: /@grafana\/data\/dist\/esm\/(text\/string\.|transformations\/)/, code: 'new RegExp(' },
+    handler(code) {
+      const path = fileURLToPath(new URL('../src/server/dashboards/bounded_regexp.ts', import.meta.url));
+      return `import { BoundedRegExp as RegExp } from ${JSON.stringify(path)};\n${code}`;
+    },
+  },
+};
+
 const backend = process.env['TORCHRING_URL'] ?? 'http://127.0.0.1:9090';
 
 export default defineConfig({
   // Relative URLs work under any route prefix and behind proxies that rewrite paths.
   base: './',
-  plugins: [withoutThemeSchemas, precompress],
+  plugins: [withoutThemeSchemas, withBoundedPatterns, precompress],
   resolve: {
     // These save 800 KB of what @grafana/data imports: translation machinery, and time zone rules since 1800.
     alias: [

@@ -1,4 +1,5 @@
 /** `conditionalRendering` of schema version 2: shows or hides a panel by a variable or by the length of the time range. */
+import { BoundedRegExp } from './bounded_regexp.ts';
 import type { Value, Values } from './interpolate.ts';
 import { intervalMs } from './intervals.ts';
 import { at, type Fields, fieldsOf, listOf, textOf } from './json.ts';
@@ -11,7 +12,7 @@ function variableMatches({ values, selected }: Value, operator: string, wanted: 
     return (isAll || (values.length > 0 ? values : ['']).includes(wanted)) !== isNegated;
   }
   try {
-    const pattern = new RegExp(wanted);
+    const pattern = new BoundedRegExp(wanted);
     return values.some((value) => pattern.test(value)) !== isNegated;
   } catch {
     // Grafana takes an invalid pattern for a match.

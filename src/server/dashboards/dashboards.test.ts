@@ -82,7 +82,7 @@ test('repeats push later panels down, and old rows wrap', async () => {
     ],
     rows: [{ height: '150px', panels: [{ span: 8 }, { span: 4 }, { span: 6 }] }],
   });
-  const placed = layOut(dashboard, values).flatMap(({ panels }) => panels);
+  const placed = layOut(dashboard, values).rows.flatMap(({ panels }) => panels);
   assert.deepEqual(
     placed.map(({ key, grid }) => `${key} ${Object.values(grid)}`),
     [
@@ -97,7 +97,7 @@ test('repeats push later panels down, and old rows wrap', async () => {
   );
   assert.equal(interpolate('$v', placed[2]?.values ?? values), 'c');
   const many = await resolve(list, { v: Array.from({ length: 101 }, (_, i) => `${i}`) });
-  assert.equal(layOut(dashboard, many.values)[0]?.panels.length, 101);
+  assert.equal(layOut(dashboard, many.values).rows[0]?.panels.length, 101);
   assert.deepEqual(truncatedRepeats(dashboard, many.values), ['v']);
 });
 
@@ -180,7 +180,7 @@ test('fields of any type give panels that fit the grid without overlapping', () 
     { requiredKeys: [] },
   );
   const property = fc.property(fc.array(panel), (panels) => {
-    for (const row of layOut(readDashboard({ panels, rows: [{ panels }] }), new Map())) {
+    for (const row of layOut(readDashboard({ panels, rows: [{ panels }] }), new Map()).rows) {
       const cells = row.panels.flatMap(({ panel: one, grid: { x, y, w, h } }) => {
         assert.ok(x >= 0 && w >= 1 && x + w <= 24 && h >= 1);
         unsupportedInPanel(one, []);

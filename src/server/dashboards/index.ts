@@ -2,7 +2,14 @@ export { filterParameter } from './ad_hoc.ts';
 export { interpolate, layered, rawValue, referencesIn, type Value, type Values } from './interpolate.ts';
 export { builtIns, intervalMs, type Period, roundStepMs } from './intervals.ts';
 export { at, type Fields, fieldsOf, listOf, numberOf, regexOf, textOf, textsOf } from './json.ts';
-export { layOut, type PlacedPanel, type PlacedRow, repeatsMax, truncatedRepeats } from './layout.ts';
+export {
+  layOut,
+  type PlacedPanel,
+  type PlacedRow,
+  placedMax,
+  repeatsMax,
+  truncatedRepeats,
+} from './layout.ts';
 export { currentMappings } from './legacy_panels.ts';
 export { type Dashboard, type Panel, panelsOf, type Variable } from './model.ts';
 export { isDashboard, parseDashboardJson, readDashboard, uidFrom } from './read.ts';

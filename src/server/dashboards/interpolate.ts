@@ -66,15 +66,26 @@ function formatted(name: string, value: Value, format: string): string {
   return anyOf(values.map((one) => inString(escaping === 'regex' ? inRegex(one) : one)));
 }
 
+/** Variables that repeat each other grow exponentially. */
+const filledLengthMax = 4_000_000;
+
 /** `fallback` is the format of references that name none. Unknown names stay, such as `$1` in `label_replace`. */
 export function interpolate(
   text: string,
   values: Values,
   fallback: 'promql' | 'text' | 'html' | 'regex' | 'link' | 'raw' = 'promql',
 ): string {
+  let length = 0;
   return text.replace(reference, (whole, plain, braced, format, bracketed, bracketedFormat) => {
     const name = plain ?? braced ?? bracketed;
     const value = values.get(name);
-    return value === undefined ? whole : formatted(name, value, format ?? bracketedFormat ?? fallback);
+    const filled =
+      value === undefined ? whole : formatted(name, value, format ?? bracketedFormat ?? fallback);
+    length += filled.length;
+    if (length > filledLengthMax)
+      throw new Error(
+        `With $${name}, the variables of one text have more than ${filledLengthMax} characters`,
+      );
+    return filled;
   });
 }

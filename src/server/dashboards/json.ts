@@ -1,4 +1,5 @@
 /** Accessors for a dashboard's JSON, in which any field may be absent or of another type. */
+import { BoundedRegExp } from './bounded_regexp.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -28,5 +29,5 @@ export const at = (value: unknown, path: string): unknown =>
 /** A regular expression as Grafana reads it: `/body/flags`, or a bare one that must match the whole text. */
 export function regexOf(text: string): RegExp {
   const [, body = `^${text}$`, flags = ''] = /^\/(.*)\/([a-z]*)$/s.exec(text) ?? [];
-  return new RegExp(body, flags.replace('g', ''));
+  return new BoundedRegExp(body, flags.replace('g', ''));
 }

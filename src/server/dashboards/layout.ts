@@ -21,6 +21,13 @@ export interface PlacedRow {
 }
 
 export const repeatsMax = 100;
+/** Of rows and panels together. Repeats multiply, and the browser creates even the panels that are out of sight. */
+export const placedMax = 1_000;
+
+/** What is left of `placedMax`. Negative once something was left out. */
+interface Allowance {
+  left: number;
+}
 
 interface Copy {
   readonly suffix: string;
@@ -71,12 +78,13 @@ function columnOf(index: number, perLine: number): Pick<GridPosition, 'x' | 'w'>
 }
 
 /** Each panel moves up until it meets another, so overlapping positions and repeats push later panels down. */
-function place({ panels, columns }: Row, row: Copy): PlacedPanel[] {
+function place({ panels, columns }: Row, row: Copy, allowance: Allowance): PlacedPanel[] {
   const bottoms = new Array<number>(gridColumns).fill(0);
   const shown = panels
     .toSorted((a, b) => a.grid.y - b.grid.y || a.grid.x - b.grid.x)
     .flatMap((panel) =>
-      copiesOf(panel.repeat, row.values)
+      (allowance.left < 0 ? [] : copiesOf(panel.repeat, row.values))
+        .filter(() => --allowance.left >= 0)
         .filter(({ values }) => panel.conditions.every((group) => isShown(group, values)))
         .map((copy, index, { length }) => {
           const perLine = panel.repeat === '' ? undefined : panel.repeatsPerLine;
@@ -96,16 +104,22 @@ function place({ panels, columns }: Row, row: Copy): PlacedPanel[] {
 }
 
 /** A row whose panels are all hidden is left out, unless it has the variables that could show them again. */
-export function layOut({ rows }: Dashboard, values: Values): PlacedRow[] {
-  return rows.flatMap((row, index) =>
-    rowCopies(row, values)
-      .map((copy) => ({
-        key: index + copy.suffix,
-        title: row.title && interpolate(row.title, copy.values, 'text'),
-        isCollapsed: row.isCollapsed,
-        variables: row.variables,
-        panels: place(row, copy),
-      }))
-      .filter(({ panels }) => panels.length > 0 || row.panels.length === 0 || row.variables.length > 0),
-  );
+export function layOut({ rows }: Dashboard, values: Values): { rows: PlacedRow[]; isTruncated: boolean } {
+  const allowance = { left: placedMax };
+  const placed: PlacedRow[] = [];
+  for (const [index, row] of rows.entries())
+    for (const copy of rowCopies(row, values)) {
+      if (--allowance.left < 0) return { rows: placed, isTruncated: true };
+      const { title, isCollapsed, variables } = row;
+      const panels = place(row, copy, allowance);
+      if (panels.length > 0 || row.panels.length === 0 || variables.length > 0)
+        placed.push({
+          key: index + copy.suffix,
+          title: title && interpolate(title, copy.values, 'text'),
+          isCollapsed,
+          variables,
+          panels,
+        });
+    }
+  return { rows: placed, isTruncated: allowance.left < 0 };
 }

@@ -25,7 +25,7 @@ async function placed(json: Fields, chosen: Record<string, string[]> = {}) {
     chosen: new Map(Object.entries(chosen)),
   });
   await resolver.resolve(variables.map(({ name }) => name));
-  return layOut(dashboard, resolver.values).flatMap(({ title, panels }) =>
+  return layOut(dashboard, resolver.values).rows.flatMap(({ title, panels }) =>
     panels.map(({ panel, values, grid }) => {
       const queries = requestsOf(panel, values, period, 100).map(({ expr }) => expr);
       return {

@@ -1,5 +1,7 @@
 /** Lists the options of a dashboard's variables and selects among them as Grafana does. */
+
 import { filterMatcher } from './ad_hoc.ts';
+import { BoundedRegExp } from './bounded_regexp.ts';
 import { interpolate, layered, referencesIn, type Value, type Values } from './interpolate.ts';
 import { autoInterval, type Period } from './intervals.ts';
 import { regexOf } from './json.ts';
@@ -76,7 +78,7 @@ export function variablesOf(panel: Panel, variables: readonly Variable[]): Varia
 function filtered(options: readonly string[], regex: string): Option[] {
   if (regex === '') return options.map(plain);
   const pattern = regexOf(regex);
-  const everywhere = /^\/.*\/[a-z]*g[a-z]*$/s.test(regex) && new RegExp(pattern, `${pattern.flags}g`);
+  const everywhere = /^\/.*\/[a-z]*g[a-z]*$/s.test(regex) && new BoundedRegExp(pattern, `${pattern.flags}g`);
   return options.flatMap((option) => {
     const matches = (everywhere ? [...option.matchAll(everywhere)] : [pattern.exec(option)]).filter(
       (match) => match !== null,
@@ -120,7 +122,7 @@ async function queried(text: string, { source, period }: VariableContext): Promi
     /^(label_values|label_names|metrics|query_result)\s*\((.*)\)$/s.exec(text) ?? [];
   if (call === 'label_names') return source.labelNames(argument.trim());
   if (call === 'metrics') {
-    const pattern = new RegExp(argument);
+    const pattern = new BoundedRegExp(argument);
     return (await source.labelValues('__name__', '')).filter((name) => pattern.test(name));
   }
   if (call === 'label_values') {

@@ -1,4 +1,5 @@
 /** The dashboards that a node serves: the built-in ones, and the files under --web.dashboards.path as of the last reload. */
+import { hash } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -46,6 +47,8 @@ function addDashboard(root: string, names: readonly string[], text: string, cont
     if (builtIn) return;
     const other = contents.byUid.get(uid)?.path;
     uid = uidFrom(name);
+    // Names in another script all lose their letters.
+    if (contents.byUid.has(uid) && /[^ -~]/.test(name)) uid += hash('sha256', name).slice(0, 8);
     if (contents.byUid.has(uid)) throw new Error(`its UID is already used by ${other}`);
   }
   const title = textOf(given['title']) || name;

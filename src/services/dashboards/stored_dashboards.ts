@@ -28,6 +28,8 @@ import type { PackedDashboard } from './pack.ts';
 /** Also the form in backups. */
 interface StoredDashboard extends PackedDashboard, Ownership {
   readonly folder: string;
+  /** The UID in the file, if it has characters that `uid` cannot have. */
+  readonly writtenUid?: string | undefined;
 }
 
 /** A dashboard's ownership as one reader sees it. */
@@ -173,10 +175,11 @@ export class StoredDashboards {
     const packed = await this.#pack(text);
     await this.#store.catchUp();
     const wanted = uidFrom(packed.uid) || derivedUid(packed.title.toLowerCase(), folder ?? '');
-    // A version belongs to the dashboard with exactly that UID.
-    const uid = expected
-      ? wanted
-      : this.#uidFor(asOneOwner(author), { uid: wanted, title: packed.title, folder }, reserved);
+    const writtenUid = uidFrom(packed.uid) === packed.uid ? undefined : packed.uid;
+    const place = (uid: string): string =>
+      // A version belongs to the dashboard with exactly that UID.
+      expected ? uid : this.#uidFor(asOneOwner(author), { uid, title: packed.title, folder }, reserved);
+    const uid = writtenUid === undefined ? place(wanted) : this.#distinctUid(packed, place);
     const replaced = this.#store.get(uid);
     const ownership = this.#owners.afterSave(author, replaced);
     if (ownership === undefined || reserved.has(uid))
@@ -184,7 +187,13 @@ export class StoredDashboards {
         'forbidden',
         `the UID "${uid}" belongs to a file, another tenant or an editor with other selectors; choose another`,
       );
-    const stored = { ...packed, uid, folder: checkedFolder(folder ?? replaced?.folder ?? ''), ...ownership };
+    const stored = {
+      ...packed,
+      uid,
+      writtenUid: writtenUid ?? replaced?.writtenUid,
+      folder: checkedFolder(folder ?? replaced?.folder ?? ''),
+      ...ownership,
+    };
     if (expected === '' && replaced !== undefined && JSON.stringify(replaced) !== JSON.stringify(stored))
       throw new CodedError('precondition_failed', `${nameOf(replaced)} already has the UID "${uid}"`);
     // Conditional when new, so that of two teams that take a UID at once, neither replaces the other's dashboard.
@@ -220,9 +229,22 @@ export class StoredDashboards {
       throw new CodedError('bad_data', 'its UID is invalid');
     return this.#store.restore({
       ...packed,
+      writtenUid: given.writtenUid,
       folder: checkedFolder(given.folder),
       ...restoredOwnership(given),
     });
+  }
+
+  /** `uidFrom` can give two UIDs the same result. The first dashboard keeps it, and the other gets a hash. */
+  #distinctUid({ uid, title }: PackedDashboard, place: (uid: string) => string): string {
+    const [plain, hashed] = [place(uidFrom(uid)), place(derivedUid(uid, ''))];
+    if (this.#store.get(hashed) !== undefined) return hashed;
+    const holder = this.#store.get(plain);
+    if (holder === undefined) return /\w/.test(uid) ? plain : hashed;
+    // Release 0.6.0 did not store the written UID.
+    return (holder.writtenUid === undefined ? holder.title === title : holder.writtenUid === uid)
+      ? plain
+      : hashed;
   }
 
   /**

@@ -88,6 +88,17 @@ test('saved dashboards', async (context) => {
     );
   });
 
+  await context.test('UIDs that differ only in characters that a URL lacks stay apart', async () => {
+    const [uids, paths] = [['заказы', 'оплата', 'a.b', 'a:b'], [] as string[]];
+    for (const uid of uids)
+      paths.push(/^0 Saved .*\/d\/(.*)/.exec(await load('us', dashboard('Same', uid)))?.[1] ?? '');
+    assert.equal(paths[2], 'a-b');
+    for (const [at, uid] of uids.entries()) {
+      assert.match(await load('us', dashboard('Renamed', uid)), RegExp(`^0 Replaced .*/d/${paths[at]}\n`));
+      assert.match(await run('us', 'delete', paths[at] ?? ''), /^0 /);
+    }
+  });
+
   await context.test('a team neither sees nor changes the dashboards of another', async () => {
     const seen = {
       root: 'bank,eu,root,shop',

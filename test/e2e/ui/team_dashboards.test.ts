@@ -144,6 +144,69 @@ describe("a team's dashboards", { skip: withoutBrowser }, () => {
     cartsPath = new URL(page.url()).pathname;
   });
 
+  test("costly patterns and repeats end with a message in the admin's tab, and the list deletes the dashboard", async () => {
+    const { page } = admin;
+    const [regex, name] = ['/^(\\w+_?)+_total$/', 'prometheus_rule_group_last_evaluation_timestamp_seconds'];
+    const expr = `label_replace(vector(1), "name", "${name}", "", "")`;
+    const series = { type: 'stat', targets: [{ expr, legendFormat: name }] };
+    const table = { type: 'table', targets: [{ expr, instant: true, format: 'table' }] };
+    const filters = [{ fieldName: 'name', config: { id: 'regex', options: { value: regex.slice(1, -1) } } }];
+    const costly = Object.entries({
+      Rename: {
+        ...series,
+        transformations: [{ id: 'renameByRegex', options: { regex, renamePattern: '$1' } }],
+      },
+      Override: {
+        ...series,
+        fieldConfig: {
+          overrides: [
+            { matcher: { id: 'byRegexp', options: regex }, properties: [{ id: 'unit', value: 's' }] },
+          ],
+        },
+      },
+      Mapping: {
+        ...table,
+        fieldConfig: {
+          defaults: { mappings: [{ type: 'regex', options: { pattern: regex, result: { text: 'x' } } }] },
+        },
+      },
+      Filter: { ...table, transformations: [{ id: 'filterByValue', options: { filters } }] },
+    }).map(([title, panel], at) => ({ ...panel, title, gridPos: { x: 6 * at, y: 0, w: 6, h: 5 } }));
+    const many = { type: 'custom', query: [...Array(400).keys()].join(), includeAll: true, multi: true };
+    const list = [
+      { name: 'slow', type: 'query', query: `query_result(${expr})`, regex: regex.replace('^', '') },
+      { name: 'a', ...many },
+      { name: 'b', ...many },
+    ];
+    const repeated = [
+      { type: 'row', title: '$a', repeat: 'a', gridPos: { x: 0, y: 5, w: 24, h: 1 } },
+      { ...series, title: '$a $b', repeat: 'b', gridPos: { x: 0, y: 6, w: 6, h: 5 } },
+    ];
+    const panels = [...costly, ...repeated].map((panel, at) => ({ id: at + 1, ...panel }));
+    await postJson(leader, '/api/v1/dashboards', as('shop'), {
+      uid: 'costly',
+      title: 'Costly',
+      panels,
+      templating: { list },
+    });
+    await page.goto(`${leader.url}/d/costly`);
+    await see(page, 'Failed to list the values of $slow');
+    await see(page, 'Only the first 1000 rows and panels are shown');
+    for (const { title } of costly) await panelShows(page, title, 'takes too long');
+    if (process.env['SCREENSHOTS'])
+      await page.screenshot({ path: join(process.env['SCREENSHOTS'], 'costly.png') });
+    await page.goto(`${leader.url}/dashboards`);
+    const entry = page.locator('.dashboard-entry', { hasText: 'Costly' });
+    await picture(page, 'deletable');
+    await entry.getByRole('button', { name: 'Delete' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Delete' }).click();
+    await entry.waitFor({ state: 'detached' });
+    assert.deepEqual(
+      admin.errors.splice(0).filter((error) => !error.includes('takes too long')),
+      [],
+    );
+  });
+
   test('Cardinality lists what uses a metric', async () => {
     for (const { page } of [editor, admin]) {
       await page.goto(`${second.url}/tsdb-status?match=cart_bytes`);

@@ -10,6 +10,7 @@ import {
   type Fields,
   layOut,
   type PlacedRow,
+  placedMax,
   readDashboard,
   repeatsMax,
   truncatedRepeats,
@@ -150,9 +151,21 @@ function VariableNotices({ dashboard, view }: { dashboard: Dashboard; view: View
 }
 
 function Rows({ dashboard, view }: { dashboard: Dashboard; view: View }) {
-  const rows = useMemo(() => layOut(dashboard, view.values), [dashboard, view]);
+  const { rows, isTruncated } = useMemo(() => layOut(dashboard, view.values), [dashboard, view]);
   const [viewed, setViewed] = useParam('viewPanel', '', { push: true });
-  if (viewed === '') return rows.map((row) => <Row key={row.key} row={row} view={view} />);
+  if (viewed === '')
+    return (
+      <>
+        {isTruncated && (
+          <Notice tone="warn" title={`Only the first ${placedMax} rows and panels are shown`}>
+            Select fewer values, or divide the dashboard, to see the others.
+          </Notice>
+        )}
+        {rows.map((row) => (
+          <Row key={row.key} row={row} view={view} />
+        ))}
+      </>
+    );
   const placed = rows
     .flatMap(({ panels }) => panels)
     .find(({ key }) => key === viewed.replace(/^panel-/, ''));

@@ -5,11 +5,13 @@ import { ClipboardPaste, FileUp, LayoutDashboard, Search } from 'lucide-react';
 import { useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { parseDashboardJson, textOf } from '../../../../src/server/dashboards/index.ts';
+import { ConfirmButton } from '../../components/controls.tsx';
 import { Loaded, NoMatches, Notice } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { plural } from '../../lib/format.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { type CatalogEntry, dashboardPath, openedFile, useCatalog } from './catalog.ts';
+import { deleteDashboard, useSaveObstacle } from './stored.ts';
 
 export default function DashboardListPage() {
   const catalog = useCatalog();
@@ -135,6 +137,7 @@ function Folders({
   search: string;
   onSearch: (text: string) => void;
 }) {
+  const mayChange = useSaveObstacle() === '';
   const words = search.toLowerCase().split(/\s+/);
   const found = dashboards.filter(({ title, description, folder, tags, stored }) => {
     const text = [title, description, folder, stored?.owner, ...tags].join(' ').toLowerCase();
@@ -163,6 +166,16 @@ function Folders({
               </button>
             ))}
           </div>
+          {mayChange && stored?.coversOwner && (
+            <ConfirmButton
+              label="Delete"
+              title={`Delete ${title}?`}
+              needs="editor"
+              action={() => deleteDashboard({ uid, stored })}
+            >
+              The dashboard is deleted on every node.
+            </ConfirmButton>
+          )}
         </div>
       ))}
     </Card>

@@ -77,8 +77,11 @@ export function useSaveDashboard() {
   });
 }
 
-export const deleteDashboard = ({ uid, stored }: CatalogEntry, etag: string) =>
-  request(pathOf(uid), { method: 'DELETE', headers: { ...tenantHeaders(stored?.tenant), 'if-match': etag } });
+export const deleteDashboard = ({ uid, stored }: Pick<CatalogEntry, 'uid' | 'stored'>, etag?: string) =>
+  request(pathOf(uid), {
+    method: 'DELETE',
+    headers: { ...tenantHeaders(stored?.tenant), ...(etag && { 'if-match': etag }) },
+  });
 
 export const exportDashboard = (json: Fields) =>
   download(
