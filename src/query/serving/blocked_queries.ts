@@ -8,7 +8,13 @@ import {
   metricNameLabel,
   metricNameOf,
 } from '../../lib/model/index.ts';
-import { printExpr } from '../../lib/promql/index.ts';
+import {
+  childrenOf,
+  type DurationContext,
+  type Expr,
+  printExpr,
+  resolveDuration,
+} from '../../lib/promql/index.ts';
 import { type BlockedQuery, blockedQueryCode } from '../../storage/policy/index.ts';
 import type { QuerySpec } from './messages.ts';
 import type { Queries } from './queries.ts';
@@ -27,17 +33,26 @@ function assertWithin(entries: readonly BlockedQuery[], rangeMs: number, stepMs:
   }
 }
 
-/** The range is that of the request, or what a single step reads if that is longer, as with `x[90d]`. */
-export async function assertQueryAllowed(
-  spec: QuerySpec,
-  queries: Pick<Queries, 'parse' | 'plannedReads'>,
-): Promise<void> {
+/** Nested subqueries add up. What a step reads before its own time does not, as in a range query. */
+function longestWindowMs(expr: Expr, context: DurationContext, outerMs = 0): number {
+  const ownMs = 'range' in expr ? resolveDuration(expr.range, context, 'positive') : 0;
+  if (expr.kind === 'matrix') return ownMs;
+  const spanMs = outerMs + ownMs;
+  return childrenOf(expr).reduce(
+    (max, child) => Math.max(max, longestWindowMs(child, context, spanMs)),
+    spanMs,
+  );
+}
+
+/** The range is that of the request, or a window in the query if that is longer, as with `x[90d]`. */
+export function assertQueryAllowed(spec: QuerySpec, queries: Pick<Queries, 'parse'>): void {
   const { expr, startMs, endMs, stepMs, instant, blocked = [] } = spec;
-  const texts = [expr, printExpr(queries.parse(expr))];
+  const parsed = queries.parse(expr);
+  const texts = [expr, printExpr(parsed)];
   const entries = blocked.filter((entry) => matchesText(entry, texts));
+  const context = { stepMs: instant ? 0 : stepMs, rangeMs: endMs - startMs };
   const needsRange = entries.some(({ rangeMsMax }) => rangeMsMax > 0);
-  const reads = needsRange ? await queries.plannedReads({ ...spec, startMs: endMs }) : [];
-  const rangeMs = reads.reduce((max, { fromMs, toMs }) => Math.max(max, toMs - fromMs), endMs - startMs);
+  const rangeMs = Math.max(context.rangeMs, needsRange ? longestWindowMs(parsed, context) : 0);
   assertWithin(entries, rangeMs, instant ? Number.POSITIVE_INFINITY : stepMs);
 }
 

@@ -33,7 +33,7 @@ export function handleRead<Spec>(
 
 export function handleQueryCalls(parts: ReadParts): void {
   handleRead(parts, queryCall, async (spec, signal) => {
-    if (spec.blocked !== undefined) await assertQueryAllowed(spec, parts.queries);
+    if (spec.blocked !== undefined) assertQueryAllowed(spec, parts.queries);
     return parts.queries.answer(spec, signal);
   });
   handleRead(parts, lookupCall, (spec, signal) => parts.lookups.answer(spec, signal));
