@@ -53,6 +53,11 @@ export async function createBackup(
     if (lost !== undefined)
       throw new Error(`${blockKey(lost.sha256)} was deleted or changed during the backup`);
     if (!lock.isHeld) throw new Error('the lock could not be renewed, so blocks may be deleted meanwhile');
+    await repository
+      .protectManifests()
+      .catch((error: Error) =>
+        reporter.warn(`Failed to close the manifests to other users: ${error.message}`),
+      );
     await repository.putManifest(result.manifest);
     return result;
   } finally {

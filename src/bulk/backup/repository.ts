@@ -53,6 +53,11 @@ export class Repository {
     }
   }
 
+  /** Manifests have the secrets of teams' receivers. */
+  async protectManifests(): Promise<void> {
+    await this.store.protect?.('backups');
+  }
+
   putManifest(manifest: Manifest): Promise<void> {
     return this.store.put(manifestKey(manifest.name), encodeManifest(manifest));
   }

@@ -24,6 +24,7 @@ import {
   type DamagedLog,
   isCorruption,
   listTables,
+  privateDirectory,
   quarantineRoot,
   replaceFile,
   unlessMissing,
@@ -32,6 +33,8 @@ import { LevelStorage, type SalvagedRaft } from './level_storage.ts';
 import { readMembership, showsPeers } from './membership_file.ts';
 
 const quarantineSuffix = '-control';
+
+type Protect = (directory: string) => Promise<void>;
 
 interface Deps {
   readonly clock: Clock;
@@ -52,14 +55,25 @@ export async function openClusterStorage(
   const rebuilt = `${path}.rebuilt`;
   // A crash interrupted a replacement between its two renames.
   if (!existsSync(path)) await unlessMissing(rename(rebuilt, path));
+  // The log has the secrets of teams' receivers. Another user may own the volume, or it may have no modes.
+  const protect: Protect = (directory) =>
+    privateDirectory(directory).catch((error: unknown) =>
+      log.warn(
+        { path: directory, err: errorText(error) },
+        'Failed to close the Raft log to other users; restrict access to the data directory',
+      ),
+    );
+  await protect(path);
+  if (existsSync(quarantineRoot(path))) await protect(quarantineRoot(path));
   const logs = await checkLogs(path);
   const opened = (await fileDamage(path, logs)) ?? (await openIntact(path, logs));
   if (typeof opened !== 'string') return opened;
   corruptions.inc();
+  await protect(quarantineRoot(path));
   const quarantine = join(quarantineRoot(path), compactTime(clock.nowMs()) + quarantineSuffix);
   await replaceFile(join(quarantine, 'damage.json'), `${JSON.stringify({ causes: [opened] })}\n`);
   for (const { name, contents } of logs) await replaceFile(join(quarantine, name), contents);
-  const outcome = await rebuild(path, rebuilt);
+  const outcome = await rebuild(path, rebuilt, protect);
   await rename(path, join(quarantine, 'control'));
   await rename(rebuilt, path);
   log.error({ cause: opened, quarantine }, `The Raft log is corrupt and was quarantined; ${outcome}`);
@@ -96,11 +110,12 @@ async function openIntact(path: string, logs: readonly DamagedLog[]): Promise<Le
 }
 
 /** Resolves with the end of the log message. */
-async function rebuild(path: string, rebuilt: string): Promise<string> {
-  const salvaged = await salvage(path);
+async function rebuild(path: string, rebuilt: string, protect: Protect): Promise<string> {
+  const salvaged = await salvage(path, protect);
   const membership = await readMembership(path);
   const bootstrap = membership?.bootstrap ?? salvaged.bootstrap;
   await rm(rebuilt, { recursive: true, force: true });
+  await protect(rebuilt);
   const storage = await LevelStorage.open(rebuilt);
   try {
     if (bootstrap?.group === undefined) return 'the node starts as a new member';
@@ -124,9 +139,10 @@ async function rebuild(path: string, rebuilt: string): Promise<string> {
 }
 
 /** Works on a copy, because opening a damaged database deletes files. */
-async function salvage(path: string): Promise<SalvagedRaft> {
+async function salvage(path: string, protect: Protect): Promise<SalvagedRaft> {
   const scratch = `${path}.salvage`;
   await rm(scratch, { recursive: true, force: true });
+  await protect(scratch);
   await cloneDatabase(path, scratch);
   const tables = await listTables(scratch);
   for (const table of typeof tables === 'string' ? [] : tables) {

@@ -1,7 +1,7 @@
 /** File operations that repairs rely on. */
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync } from 'node:fs';
-import { copyFile, link, mkdir, open, readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, copyFile, link, mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 export const hasCode = (error: unknown, code: string): boolean =>
@@ -25,6 +25,17 @@ export async function replaceFile(
   await writeFile(`${path}.new`, contents, { flush: true });
   await rename(`${path}.new`, path);
   await syncDirectory(dirname(path));
+}
+
+/**
+ * Creates a directory for secrets, or closes an existing one to other users. A group that may write keeps its rights,
+ * because that is how a Kubernetes volume with `fsGroup` is shared between user IDs.
+ */
+export async function privateDirectory(path: string): Promise<void> {
+  await mkdir(path, { recursive: true });
+  const { mode } = await stat(path);
+  const closed = mode & 0o020 ? 0o007 : 0o077;
+  if (mode & closed) await chmod(path, mode & 0o7777 & ~closed);
 }
 
 export async function syncDirectory(path: string): Promise<void> {

@@ -15,6 +15,7 @@ export {
   compactTime,
   hasCode,
   linkOrCopy,
+  privateDirectory,
   probeWrite,
   quarantineRoot,
   replaceFile,

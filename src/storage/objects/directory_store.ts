@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { readRange, unlessMissing } from '../../lib/disk/index.ts';
+import { privateDirectory, readRange, syncDirectory, unlessMissing } from '../../lib/disk/index.ts';
 import type { Bucket, StoredObject } from './object_store.ts';
 
 export class DirectoryStore implements Bucket {
@@ -59,6 +59,11 @@ export class DirectoryStore implements Bucket {
 
   delete(key: string): Promise<void> {
     return rm(join(this.location, key), { force: true });
+  }
+
+  async protect(folder: string): Promise<void> {
+    await privateDirectory(join(this.location, folder));
+    await syncDirectory(this.location);
   }
 
   async close(): Promise<void> {}

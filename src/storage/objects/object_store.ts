@@ -24,6 +24,8 @@ export interface ObjectStore {
   list(folder: string): AsyncIterable<StoredObject>;
   /** Does nothing if there is no such object. */
   delete(key: string): Promise<void>;
+  /** Closes the folder to other local users. Absent in a store that has its own access control. */
+  protect?(folder: string): Promise<void>;
   close(): Promise<void>;
 }
 
