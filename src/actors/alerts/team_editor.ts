@@ -5,6 +5,7 @@ import {
   parseTeamConfig,
   sendTestNotification,
   type TeamFiles,
+  withUrlPlaceholders,
 } from '../../alerts/alertmanager/index.ts';
 import { clusterTeamId, type StoredTeam } from '../../alerts/state/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
@@ -69,7 +70,10 @@ export class TeamEditor {
   async get(caller: Caller): Promise<(TeamFiles & { version: string }) | undefined> {
     const { stored } = await this.#choose(caller);
     if (stored === undefined) return undefined;
-    const config = stringify(stored.config, { version: '1.1', lineWidth: 0 });
+    const config = stringify(withUrlPlaceholders(stored.config, stored.secrets), {
+      version: '1.1',
+      lineWidth: 0,
+    });
     return { config, templates: stored.templates, version: this.#deps.store.versionOf(stored) };
   }
 

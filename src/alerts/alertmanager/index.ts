@@ -74,6 +74,7 @@ export {
   silenceRetentionMs,
   silenceState,
 } from './silence.ts';
+export { withUrlPlaceholders } from './teams/secrets.ts';
 export { additionOf, type TeamConfig } from './teams/team_config.ts';
 export { parseTeamConfig, type TeamFiles } from './teams/validation.ts';
 export { inTimeInterval } from './time_interval.ts';

@@ -176,6 +176,12 @@ export class HttpServer {
     if (prefix !== '') app.get('/', needs.nothing, (_request, reply) => reply.redirect(`.${prefix}/`));
     await this.#mountAccess(app, prefix);
     await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
+    // Grafana expects this API and a team's configuration under one base.
+    await app.register(alertmanagerApi, {
+      backend: this.#alertmanager,
+      isReady: () => this.#prometheus.ready(),
+      prefix: `${prefix}/mimir/alertmanager`,
+    });
     if (flags.webEnablePushgateway) await this.#mountPushgateway(app, `${prefix}/pushgateway`);
   }
 

@@ -108,7 +108,8 @@ async function checkDataSource(node: TestNode): Promise<void> {
   const eu = inTenant('oncall', 'eu');
   const config = async (headers: Headers) =>
     (await read(node, '/alertmanager/api/v2/status', headers)).config.original;
-  assert.deepEqual([await config(eu), await config(as('shop'))], ['', '']);
+  for (const headers of [eu, as('shop')])
+    assert.equal(await config(headers), 'route:\n  receiver: default\nreceivers:\n- name: default\n');
   assert.match(await config(as('reader')), /receiver: none/);
 
   const created = await postJson(node, silences, eu, silence({ alertname: 'Down' }));

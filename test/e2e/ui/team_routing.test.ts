@@ -185,7 +185,10 @@ describe("a team's own receivers", { skip: withoutBrowser }, () => {
     assert.match(await run('bank', 'alertmanager', 'get', '--team=user:shop'), /^1 .*403/);
     assert.match(await run('bank', 'alertmanager', 'load', file), /^1 .*bank.yml:2: .*"t" is not defined/);
     assert.match(await run('bank', 'alertmanager', 'load', file, template), /^0 .*user:bank/);
-    assert.match(await run('bank', 'alertmanager', 'get'), /^0 .*api_url: <secret:\w+>.*slack.tmpl/s);
+    assert.match(
+      await run('bank', 'alertmanager', 'get'),
+      /^0 .*api_url: https:\/\/secret.invalid\/\w+.*slack.tmpl/s,
+    );
     const headers = { ...as('bank'), 'user-agent': 'mimirtool/3.0.0' };
     const body = await (await fetch(`${node.url}/api/v1/alerts`, { headers })).text();
     assert.deepEqual(Object.keys(parse(body).template_files), ['slack.tmpl']);

@@ -104,7 +104,10 @@ export const allowedFields: Shape = {
     ...values('resolve_timeout smtp_from smtp_hello smtp_smarthost smtp_auth_username smtp_auth_identity'),
     ...values('pagerduty_url opsgenie_api_url telegram_api_url'),
     ...all('secret', 'smtp_auth_password smtp_auth_secret slack_api_url opsgenie_api_key'),
+    // Grafana saves these defaults with every configuration. A team has no integration that uses them.
+    ...values('wechat_api_url victorops_api_url webex_api_url rocketchat_api_url'),
     smtp_require_tls: 'switch',
+    smtp_tls_config: tls,
     http_config: http,
   },
   route,

@@ -8,7 +8,7 @@ import {
   type YamlNode,
 } from '../../../lib/config/index.ts';
 import { allowedFields, type Shape } from './allowed_fields.ts';
-import { isPlaceholder, placeholderOf, type Secrets } from './secrets.ts';
+import { isPlaceholder, placeholderOf, type Secrets, storedPlaceholder } from './secrets.ts';
 
 /** With aliases expanded. A value counts at least as much as its stored form, so that a backup of it fits too. */
 const charactersMax = 64 * 1024;
@@ -60,12 +60,22 @@ export class PostedConfig {
   #map({ entries }: MapNode, scope: Scope, shape: Shape): object {
     const fields = new Map<string, Shape>(typeof shape === 'object' ? Object.entries(shape) : []);
     const allowed = fields.size > 0 ? `allowed here: ${[...fields.keys()].join(', ')}` : 'expected a value';
-    const read = entries.map(({ key, value }) => {
-      this.#characters += key.text.length;
-      const inner = shape === 'data' ? shape : (fields.get(key.text) ?? fields.get('*'));
-      if (inner === undefined) scope.child(key.text).problem(key, `a team cannot set this field; ${allowed}`);
-      return [key.text, inner && this.#read(value, scope.child(key.text), inner)];
-    });
+    // Go's clients write out some fields that nobody has set, such as `proxy_url: null`.
+    const isUnset = ({ key, value }: MapNode['entries'][number]): boolean =>
+      fields.size > 0 &&
+      !fields.has(key.text) &&
+      /^proxy_url$|_file$/.test(key.text) &&
+      value.kind === 'scalar' &&
+      (value.text === '' || (value.plain && value.text === 'null'));
+    const read = entries
+      .filter((entry) => !isUnset(entry))
+      .map(({ key, value }) => {
+        this.#characters += key.text.length;
+        const inner = shape === 'data' ? shape : (fields.get(key.text) ?? fields.get('*'));
+        if (inner === undefined)
+          scope.child(key.text).problem(key, `a team cannot set this field; ${allowed}`);
+        return [key.text, inner && this.#read(value, scope.child(key.text), inner)];
+      });
     return Object.fromEntries(read);
   }
 
@@ -73,7 +83,7 @@ export class PostedConfig {
     const text = decode.decodeNode(decode.optional(decode.string), node, scope);
     if (text === undefined || text === '') return text ?? null;
     if (shape === 'switch') return decode.bool.decode(node, scope);
-    if (isPlaceholder(text)) return this.#keep(text, node, scope);
+    if (isPlaceholder(storedPlaceholder(text))) return this.#keep(storedPlaceholder(text), node, scope);
     if (shape === 'secret' || urlPassword.test(text)) {
       const placeholder = placeholderOf(this.#salt, scope.path(), text);
       this.secrets[placeholder] = text;
@@ -88,7 +98,7 @@ export class PostedConfig {
     const secret = this.#stored[placeholder];
     // In another field, such as a title, the secret would be sent in the clear.
     if (secret === undefined || placeholderOf(this.#salt, scope.path(), secret) !== placeholder)
-      scope.problem(node, `${placeholder} is not a stored secret of this field; enter the secret itself`);
+      scope.problem(node, `${node.text} is not a stored secret of this field; enter the secret itself`);
     else {
       this.secrets[placeholder] = secret;
       this.kept.add(secret);

@@ -23,6 +23,18 @@ export const withSecrets = (config: object, secrets: Secrets): object =>
     typeof value === 'string' && isPlaceholder(value) ? secrets[value] : value,
   );
 
+/** amtool, mimirtool and Grafana accept only a URL in place of one. The domain is reserved, so it never resolves. */
+export const withUrlPlaceholders = (config: object, secrets: Secrets): object =>
+  JSON.parse(JSON.stringify(config), (field, value) =>
+    field.endsWith('url') && typeof value === 'string' && Object.hasOwn(secrets, value)
+      ? value.replace(/^<secret:(\w+)>$/, 'https://secret.invalid/$1')
+      : value,
+  );
+
+/** Undoes `withUrlPlaceholders`, also after a parser has appended a slash. */
+export const storedPlaceholder = (text: string): string =>
+  text.replace(/^https:\/\/secret\.invalid\/(\w+)\/?$/, '<secret:$1>');
+
 function partsOf(secret: string): string[] {
   const url = URL.parse(secret);
   if (url === null) return [secret];

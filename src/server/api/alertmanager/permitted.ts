@@ -86,7 +86,9 @@ export function withPermit(backend: AlertmanagerBackend, permit: Permit): Permit
 
 /** Keeps every field that the API's schema requires. */
 function withoutSetup(status: { cluster: object }): object {
-  return { ...status, cluster: { ...status.cluster, peers: [] }, config: { original: '' } };
+  // Grafana fails on a configuration without a route, and starts a team's own from this one.
+  const original = 'route:\n  receiver: default\nreceivers:\n- name: default\n';
+  return { ...status, cluster: { ...status.cluster, peers: [] }, config: { original } };
 }
 
 /** A silence that is already limited to the tenants stays as it is, so that an edit keeps its ID. */

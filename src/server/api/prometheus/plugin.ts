@@ -28,6 +28,11 @@ import { registerTransferRoute, type TransferOptions } from './transfer_route.ts
 /** Bytes of a form body. */
 const formBytesMax = 10 * 1024 * 1024;
 
+/** Mimir's, and Cortex's two. Below `/mimir` are the paths that mean something else in Prometheus. */
+const rulerPrefixes = ['/prometheus/config/v1', '/api/prom']
+  .flatMap((path) => [path, `/mimir${path}`])
+  .concat('/mimir/api/v1');
+
 export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, TransferOptions {
   readonly backend: PrometheusBackend;
   readonly rules?: () => RulesBackend;
@@ -124,13 +129,14 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
     { prefix: '/prometheus/api/v1' },
   );
   if (rules !== undefined)
-    await app.register(rulerRoutes, {
-      backend: rules,
-      running: (filter, signal) => backend.rules(filter, signal),
-      isEnabled,
-      clock,
-      prefix: '/prometheus/config/v1',
-    });
+    for (const prefix of rulerPrefixes)
+      await app.register(rulerRoutes, {
+        backend: rules,
+        running: (filter, signal) => backend.rules(filter, signal),
+        isEnabled,
+        clock,
+        prefix,
+      });
   if (options.teams !== undefined) await app.register(teamRoutes, options.teams);
   refuseTheRest();
 };

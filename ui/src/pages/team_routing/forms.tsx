@@ -49,7 +49,7 @@ interface SettingProps {
 }
 
 function Setting({ field, value, stored, isNew, onChange }: SettingProps) {
-  const kept = String(stored).startsWith('<secret:') ? stored : undefined;
+  const kept = /^(<secret:|https:\/\/secret\.invalid\/)/.test(String(stored)) ? stored : undefined;
   return (
     <TextInput
       label={field.label}
@@ -161,7 +161,7 @@ export function YamlForm({ team, onClose }: Props) {
     <Stack gap="sm">
       <Textarea
         label="alertmanager.yml"
-        description="A placeholder such as <secret:…> keeps the stored secret. Comments are not stored."
+        description="A placeholder such as <secret:…> or https://secret.invalid/… keeps the stored secret. Comments are not stored."
         rows={20}
         spellCheck={false}
         styles={{ input: { fontFamily: 'var(--mantine-font-family-monospace)' } }}
