@@ -351,6 +351,8 @@ test('a group keeps its selectors whatever happens to the editor who saved it', 
     assert.equal(await api.send('bank GET'), '200 {}\n');
     assert.match(await api.send('colleague POST /n', group()), /^202/);
   }
+  await api.reload({ shop: wider });
+  assert.match(await api.send('shop POST /n', group('g', { limit: 3 })), /^202/);
   assert.deepEqual(await api.reload({ shop: users.bank }), ['{team="shop"}']);
   assert.match(api.status, /^rule_owner_missing: .*belongs to user:shop and stays in use for {team="shop"}/);
 });

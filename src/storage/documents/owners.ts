@@ -189,16 +189,14 @@ export class Owners {
 
   /**
    * The ownership of what the author saves, or undefined if they may not replace the stored document. It keeps its
-   * owners when a user with wider rights edits it, unless it is orphaned. Throws as `asOneOwner`.
+   * owners when a user with wider rights edits it, so that its scope never grows. Throws as `asOneOwner`.
    */
   afterSave(author: RuleAuthor, replaced: Ownership | undefined): Ownership | undefined {
     const place = { tenant: author.tenant, tenantLabel: this.tenantLabel };
     if (replaced === undefined) return { ...place, owners: asOneOwner(author).owners };
     if (!this.isOpenTo(author, replaced)) return undefined;
-    const { owners } = author;
-    const canBeAdopted = replaced.owners !== undefined && !this.#teams.has(teamOf(replaced.owners));
-    const adopts =
-      teamOf(owners) || (owners?.every(({ kind }) => kind !== 'team') && this.isOrphaned(replaced));
-    return { ...place, owners: canBeAdopted && adopts ? owners : this.of(replaced) };
+    // A document is open to a team only if it is the team's, or has the same selectors.
+    const isAdopted = replaced.owners !== undefined && teamOf(author.owners) !== undefined;
+    return { ...place, owners: isAdopted ? author.owners : this.of(replaced) };
   }
 }
