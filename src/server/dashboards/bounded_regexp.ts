@@ -5,7 +5,7 @@
 import { type AST, RegExpParser, visitRegExpAST } from '@eslint-community/regexpp';
 
 /** Each match earns steps by the length of its text, and all share what is left over. The total work is thus linear. */
-const steps = { perCharacter: 300, savedMax: 3_000_000, left: 3_000_000 };
+const steps = { perCharacter: 300, perCharacterMax: 3_000, savedMax: 3_000_000, left: 3_000_000 };
 const textLengthMax = 100_000;
 const programsMax = 200;
 
@@ -116,13 +116,15 @@ class Program {
   }
 
   /** For a character, a class or a boundary, which cannot backtrack. The result gives the next position, or -1. */
-  #native({ raw }: AST.Node, direction: Direction, flags: string): (at: number) => number {
-    const regex = new RegExp(direction > 0 ? raw : `(?<=(${raw}))`, flags);
+  #native({ raw, type }: AST.Node, direction: Direction, flags: string): (at: number) => number {
+    const isForward = direction > 0 || type === 'Assertion';
+    const regex = new RegExp(isForward ? raw : `(?<=${raw})`, flags);
     return (at) => {
       spend(1);
       regex.lastIndex = at;
-      if (direction > 0) return regex.test(this.#text) ? regex.lastIndex : -1;
-      return at - (regex.exec(this.#text)?.[1]?.length ?? at + 1);
+      if (!regex.test(this.#text)) return -1;
+      if (isForward) return regex.lastIndex;
+      return at - (/[uv]/.test(flags) && (this.#text.codePointAt(at - 2) ?? 0) > 0xffff ? 2 : 1);
     };
   }
 
@@ -187,7 +189,8 @@ export class BoundedRegExp extends RegExp {
     programs.set(key, program);
     const from = resumes ? this.lastIndex : 0;
     // A variable with many values makes a long list of alternatives.
-    const earned = from > 0 ? 0 : (text.length + 1) * steps.perCharacter + 2 * key.length;
+    const earned =
+      from > 0 ? 0 : (text.length + 1) * Math.min(steps.perCharacterMax, steps.perCharacter + key.length);
     steps.left = Math.min(steps.savedMax, Math.max(0, steps.left) + earned);
     try {
       const match = program.find(text, from, this.sticky);
