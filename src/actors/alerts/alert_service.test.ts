@@ -325,7 +325,7 @@ test("a failing receiver is an error only while it is the admin's", async (conte
   const team = { id: 'user:shop', scope: [], isExclusive: false, templateFiles: [], secrets: [] };
   assert.equal(severityWith(receiver), 'error');
   assert.equal(severityWith({ ...receiver, team }), 'warning');
-  assert.equal(severityWith({ ...receiver, team, name: 'renamed' }), 'warning');
+  assert.equal(severityWith({ ...receiver, team, name: 'renamed' }), undefined);
 });
 
 test('without a leader a post ends with an error before its deadline, and leaves no timer', async () => {

@@ -16,6 +16,7 @@ import {
   type NotifiersDeps,
   type NotifyFailure,
   type NotifyRequest,
+  notifiersOf,
   type Retries,
 } from '../../alerts/alertmanager/index.ts';
 import {
@@ -344,8 +345,7 @@ export class AlertService {
       markShadow(request);
       return undefined;
     }
-    const { receiver, integration, index } = request.intent;
-    const destination = `${receiver} (${integration}[${index}])`;
+    const destination = destinationOf(request.intent);
     const onRetry = (message: string): void => {
       this.#failures.failed(destination, message, true);
       retries.onRetry(message);
@@ -361,14 +361,21 @@ export class AlertService {
   /** Only the node that sends notifications reports failures, because only it sees them end. */
   problems(): Problem[] {
     if (this.#actor === undefined) return [];
-    const ofAdmin = this.#dispatching?.config.receivers.filter(({ team }) => !team) ?? [];
-    const failing = this.#failures.list().map(
-      ({ destination, reason }): Problem => ({
-        code: 'notifications_failing',
-        // Neither a team's receiver nor a deleted one impairs the cluster.
-        severity: ofAdmin.some(({ name }) => destination.startsWith(`${name} (`)) ? 'error' : 'warning',
-        message: `Notifications to the receiver ${destination} fail: ${reason}`,
-      }),
+    const reasons = new Map(this.#failures.list().map(({ destination, reason }) => [destination, reason]));
+    // The failures of an integration end when it is deleted.
+    const receivers = (reasons.size > 0 && this.#dispatching?.config.receivers) || [];
+    const failing = receivers.flatMap((receiver) =>
+      notifiersOf(receiver)
+        .map((one) => destinationOf({ ...one, receiver: receiver.name }))
+        .filter((destination) => reasons.has(destination))
+        .map(
+          (destination): Problem => ({
+            code: 'notifications_failing',
+            // A team's receiver does not impair the cluster.
+            severity: receiver.team ? 'warning' : 'error',
+            message: `Notifications to the receiver ${destination} fail: ${reasons.get(destination)}`,
+          }),
+        ),
     );
     return [...failing, ...(this.#dispatching?.notifiers.problems(this.#deps.cluster.nodeId) ?? [])];
   }
@@ -542,3 +549,10 @@ const leaderlessCodes: readonly string[] = [
 function isLeaderless(error: unknown): boolean {
   return error instanceof CodedError && leaderlessCodes.includes(error.code);
 }
+
+const destinationOf = ({
+  receiver,
+  integration,
+  index,
+}: Pick<NotifyRequest['intent'], 'receiver' | 'integration' | 'index'>): string =>
+  `${receiver} (${integration}[${index}])`;

@@ -57,6 +57,7 @@ export { idempotencyHeader } from './notifiers/webhook.ts';
 export { isPartlyDelivered } from './partial_delivery.ts';
 export { type PostedAlertsOutcome, parsePostedAlerts } from './posted_alerts.ts';
 export { parsePostedSilence } from './posted_silence.ts';
+export { notifiersOf } from './receivers.ts';
 export { deliveredOutcome } from './requests.ts';
 export { RouteNode } from './route.ts';
 export { isShadowed, markShadow } from './shadow.ts';

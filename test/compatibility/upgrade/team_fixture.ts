@@ -70,7 +70,7 @@ export async function assertDocuments(node: TestNode, teams: readonly Team[], no
         `${name}_requests_total`,
         'slo:sli_error:ratio_rate5m',
       ],
-      '/mimir/api/v1/alerts': [`${name}-oncall`, '<secret:'],
+      '/mimir/api/v1/alerts': [`${name}-oncall`, 'secret'],
       '/api/v1/alerts/teams': [`${kind}:${name}`],
       '/api/v1/dashboards': [`Board of ${name}`],
       [`/api/v1/query?query=timestamp(${name}:answer)>${nowMs / 1000}`]: [

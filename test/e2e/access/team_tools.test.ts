@@ -8,7 +8,7 @@ import { runCli } from '../../../src/cli/cli.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { TestNodes } from '../../harness/nodes.ts';
 import { serveProvider } from '../discovery/provider.ts';
-import { send } from './requests.ts';
+import { postJson, send } from './requests.ts';
 import { accessFile, as, tokenOf } from './secured_cluster.ts';
 
 test("a team's tools and secrets", async (context) => {
@@ -76,6 +76,15 @@ receivers:
       assert.deepEqual(parse(await request('GET', `${base}/rules`)), { preview: [group] });
       await request('DELETE', `${base}/rules/preview/g`);
     }
+  });
+
+  await context.test('the warning about a failing receiver ends when it is deleted', async () => {
+    await postJson(node, '/alertmanager/api/v2/alerts', as('root'), [
+      { labels: { alertname: 'A', team: 'shop' } },
+    ]);
+    await node.waitFor('the warning', () => node.hasProblem('notifications_failing'));
+    await save('{route: {receiver: r}, receivers: [{name: r}]}');
+    await node.waitFor('its end', async () => !(await node.hasProblem('notifications_failing')));
   });
 
   await context.test(
