@@ -61,3 +61,15 @@ test('jobs from scrape_config_files are compared by their settings', async () =>
     'scrape jobs [extra] differ between other and own',
   ]);
 });
+
+test('access files that differ only in a team have different hashes', async () => {
+  const hashWith = async (selector: string): Promise<string> => {
+    const access = `{anonymous: viewer, teams: [{name: shop, selectors: [${selector}]}]}`;
+    const files = {
+      readText: async (path: string) => (path === 'access.yml' ? access : ''),
+      glob: async () => [],
+    };
+    return (await loadConfig({ prometheus: 'p.yml', alertmanager: '', access: 'access.yml' }, files)).hash;
+  };
+  assert.notEqual(await hashWith('orders'), await hashWith('carts'));
+});

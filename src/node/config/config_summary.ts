@@ -42,8 +42,8 @@ function valuesOf(yaml: string, file: string): Record<string, unknown> {
   }
 }
 
-const accessDigest = ({ anonymous, users, oidc }: Access): string =>
-  digestOf([anonymous, users, oidc && { ...oidc, clientSecretFile: '' }]);
+const accessDigest = ({ anonymous, users, oidc, teams }: Access): string =>
+  digestOf([anonymous, users, oidc && { ...oidc, clientSecretFile: '' }, ...teams]);
 
 /** Works on the YAML that the API shows, so that no digest depends on a secret. */
 export function summarize(
