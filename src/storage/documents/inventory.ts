@@ -116,14 +116,12 @@ export class Inventory {
   async #byOwner(): Promise<Map<string, Item[]>> {
     await this.#stores[0]?.catchUp();
     const items = this.#stores.flatMap((store) =>
-      store
-        .all()
-        .map((stored) => ({
-          store,
-          stored,
-          version: store.versionOf(stored),
-          ownership: store.kind.ownershipOf(stored),
-        })),
+      store.all().map((stored) => ({
+        store,
+        stored,
+        version: store.versionOf(stored),
+        ownership: store.kind.ownershipOf(stored),
+      })),
     );
     const byOwner = new Map<string, Item[]>();
     for (const [id, owned] of Map.groupBy(items, ({ ownership }) => ownerIdOf(ownership))) {
