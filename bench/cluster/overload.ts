@@ -1,0 +1,192 @@
+/** Too much work of each kind, beside small targets, writes, queries and incidents that must not suffer. See bench/README.md. */
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Worker } from 'node:worker_threads';
+import type { TestNode } from '../../test/harness/node.ts';
+import type { Figure } from '../figure.ts';
+import { chartOf, type Point } from './support/overload/chart.ts';
+import type { Load, LoadOutcome, LoadSpec } from './support/overload/load_thread.ts';
+import { type Requests, smallRequests } from './support/overload/others.ts';
+import { Programs } from './support/overload/programs.ts';
+import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
+
+const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Load => ({
+  kind: 'writes',
+  connections,
+  samples,
+  pauseMs,
+});
+/** The writes are in the order of the load that they offer. */
+const loads: Readonly<Record<string, Load>> = {
+  'writes-20': writes(20),
+  'writes-80': writes(80),
+  'writes-200': writes(200),
+  'writes-1000': writes(1_000),
+  'writes-2500': writes(2_500),
+  'small-writes': writes(1_000, 2_000, 0),
+  labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096 },
+  targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
+  graphs: { kind: 'graphs', clients: 60 },
+};
+const units = { writes: 'samples/s', targets: 'scrapes/s', graphs: 'graphs/s' };
+
+const setting = (name: string): string | undefined => process.env[`TORCHRING_BENCH_${name}`];
+const rows = setting('ROWS')?.split(',') ?? Object.keys(loads);
+const sizes = (setting('NODES') ?? '3,1,0').split(',').map(Number);
+const seconds = Number(setting('SECONDS') ?? 75);
+const limitBytes = Number(setting('GIB') ?? 2) * 2 ** 30;
+const out = setting('OUT');
+const recoveryMs = 15_000;
+/** A scrape, an evaluation and `group_wait`, and the delay that is allowed. */
+const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
+const disruption = /Removed a lagging replica|demot|worker crashed/i;
+
+export default async function* overload(): AsyncGenerator<Figure> {
+  const curves = new Map<string, Point[]>();
+  for (const size of sizes) {
+    const name = ['Prometheus', '1 node'][size] ?? `${size} nodes`;
+    const curve: Point[] = [];
+    curves.set(name, curve);
+    for (const row of rows)
+      for await (const { max, ...one } of run(row, size, curve))
+        yield {
+          ...one,
+          figure: `${name}, ${row}: ${one.figure}`,
+          ...(size > 0 && max !== undefined && { max }),
+        };
+  }
+  if (out !== undefined) writeFileSync(join(out, 'overload.svg'), chartOf(curves));
+}
+
+async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<Figure> {
+  const load = loads[row];
+  if (load === undefined) throw new Error(`TORCHRING_BENCH_ROWS: "${row}" is none of ${Object.keys(loads)}`);
+  const [programs, outside] = [new Programs(), new Outside()];
+  let thread: Worker | undefined;
+  try {
+    await outside.listen('127.0.0.1');
+    await programs.start(size, limitBytes, outside);
+    await programs.servers[0]?.waitFor('scrapes all targets', () => !outside.scrapes.includes(0));
+    const nodes = programs.nodes.all;
+    const urls = programs.servers.map(({ url }) => url);
+    const workerData: LoadSpec = {
+      load,
+      urls,
+      targetsFile: programs.targetsFile,
+      durationMs: seconds * 1000,
+    };
+    const disruptedBefore = await disruptions(nodes);
+    thread = new Worker(new URL('./support/overload/load_thread.ts', import.meta.url), { workerData });
+    await once(thread, 'message');
+
+    outside.scrapes.fill(0);
+    const requests = smallRequests(urls, targetCount, seconds);
+    const incident = sleep((seconds * 1000) / 3).then(() => {
+      outside.hasIncidents = true;
+      return Date.now();
+    });
+    const status = sleep(seconds * 800).then(() => problems(nodes));
+    const [{ done, responses }] = (await once(thread, 'message')) as [LoadOutcome];
+    const due = Math.floor((seconds * 1000) / intervalMs);
+    const missed = outside.scrapes.reduce((sum, count) => sum + Math.max(0, due - count), 0);
+    await Promise.all([thread.terminate(), sleep(size === 0 ? 0 : recoveryMs)]);
+
+    yield { figure: 'done', value: done / seconds, unit: units[load.kind] };
+    if (load.kind === 'writes') yield rateFigure(load, done / seconds, curve);
+    for (const [code, value] of Object.entries(responses))
+      yield { figure: `status ${code}`, value, unit: 'requests' };
+    yield {
+      figure: 'peak memory',
+      value: Math.round((100 * programs.peakBytes) / limitBytes),
+      unit: '%',
+      max: 99,
+    };
+    yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
+    yield* requestFigures(await requests);
+    yield* pageFigures(outside, await incident);
+    if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status);
+  } finally {
+    for (const server of out === undefined ? [] : programs.servers)
+      writeFileSync(join(out ?? '', `${row}-${size}-${server.name}.log`), server.logLines().join('\n'));
+    await thread?.terminate();
+    await programs.close();
+    outside.close();
+  }
+}
+
+/** Only the loads with a pause offer a fixed rate, and join the curve. */
+function rateFigure(
+  { connections, samples, pauseMs }: Load & { kind: 'writes' },
+  accepted: number,
+  curve: Point[],
+): Figure {
+  const best = Math.max(accepted, ...curve.map((point) => point.accepted));
+  if (pauseMs > 0) curve.push({ offered: (connections * samples * 1000) / pauseMs, accepted });
+  return {
+    figure: 'below the best rate',
+    value: Math.round(100 * (1 - accepted / best)),
+    unit: '%',
+    max: 30,
+  };
+}
+
+function* requestFigures(requests: Requests): Generator<Figure> {
+  for (const [kind, timesMs] of Object.entries(requests)) {
+    const served = timesMs.filter(Number.isFinite).sort((a, b) => a - b);
+    yield {
+      figure: `small ${kind} failed`,
+      value: 100 * (1 - served.length / timesMs.length),
+      unit: '%',
+      max: 5,
+    };
+    yield {
+      figure: `small ${kind}, p95`,
+      value: Math.round(served[Math.floor(served.length * 0.95)] ?? 0),
+      unit: 'ms',
+    };
+  }
+}
+
+function* pageFigures({ pages, lastPageMs }: Outside, sinceMs: number): Generator<Figure> {
+  const paged = new Set(pages).size;
+  yield {
+    figure: 'missed or repeated',
+    value: incidentCount - paged + (pages.length - paged),
+    unit: 'pages',
+    max: 0,
+  };
+  if (paged > 0)
+    yield { figure: 'last page', value: (lastPageMs - sinceMs) / 1000, unit: 's', max: pageSecondsMax };
+}
+
+async function* statusFigures(
+  nodes: readonly TestNode[],
+  disruptedBefore: number,
+  during: readonly string[],
+): AsyncGenerator<Figure> {
+  const after = await problems(nodes);
+  yield {
+    figure: 'elections, demotions, evictions',
+    value: (await disruptions(nodes)) - disruptedBefore,
+    unit: '',
+    max: 0,
+  };
+  yield { figure: 'problems meanwhile', value: during.length, unit: during.join('; ') };
+  yield { figure: 'problems 15 s later', value: after.length, unit: after.join('; '), max: 0 };
+}
+
+/** One of each kind. */
+async function problems([node]: readonly TestNode[]): Promise<string[]> {
+  const view = await node?.view(5_000).catch(() => undefined);
+  if (view === undefined) return ['no status'];
+  return [...new Map(view.problems?.map(({ code, message }) => [code, `${code}: ${message}`])).values()];
+}
+
+async function disruptions(nodes: readonly TestNode[]): Promise<number> {
+  const term = await nodes[0]?.metric('torchring_raft_term').catch(() => Number.NaN);
+  return (
+    (term ?? 0) + nodes.flatMap((node) => node.logLines()).filter((line) => disruption.test(line)).length
+  );
+}

@@ -1,0 +1,156 @@
+/** Makes one load, in its own thread, so that it does not delay the clients that are measured. */
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { renameSync, writeFileSync } from 'node:fs';
+import { Agent, createServer, request } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { Backlog } from './backlog.ts';
+
+export type Load =
+  | {
+      readonly kind: 'writes';
+      readonly connections: number;
+      readonly samples: number;
+      readonly pauseMs: number;
+    }
+  | {
+      readonly kind: 'targets';
+      readonly targets: number;
+      readonly series: number;
+      readonly labelBytes: number;
+    }
+  | { readonly kind: 'graphs'; readonly clients: number };
+
+export interface LoadSpec {
+  readonly load: Load;
+  readonly urls: readonly string[];
+  readonly targetsFile: string;
+  readonly durationMs: number;
+}
+
+export interface LoadOutcome {
+  /** Samples, scrapes or graphs, within the duration. */
+  done: number;
+  /** By status; 0 stands for no response. */
+  readonly responses: Record<number, number>;
+}
+
+const backlogSeries = 200_000;
+const graphSeries = 100_000;
+const graphSamples = 60;
+/** Prometheus' `remote_timeout`, `min_backoff` and `max_backoff`. */
+const sender = { timeoutMs: 30_000, backoffMs: 30, backoffMaxMs: 5_000 };
+const backlogStartMs = Date.now() - 30 * 60_000;
+
+const { load, urls, targetsFile, durationMs } = workerData as LoadSpec;
+const outcome: LoadOutcome = { done: 0, responses: {} };
+const agent = new Agent({ keepAlive: true, maxFreeSockets: 10_000 });
+let endMs = Number.POSITIVE_INFINITY;
+
+/** Resolves with the status and `Retry-After`. */
+function send(client: number, path: string, body?: Uint8Array): Promise<readonly [number, number]> {
+  const options = body && {
+    method: 'POST',
+    headers: { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' },
+  };
+  return new Promise((resolve) => {
+    const sent = request(urls[client % urls.length] + path, { agent, timeout: sender.timeoutMs, ...options });
+    sent.on('response', (response) =>
+      response
+        .resume()
+        .on('close', () => resolve([response.statusCode ?? 0, Number(response.headers['retry-after'])])),
+    );
+    sent
+      .on('timeout', () => sent.destroy())
+      .on('error', () => resolve([0, 0]))
+      .end(body);
+  });
+}
+
+/** Retries as Prometheus does. */
+async function deliver(client: number, path: string, body?: Uint8Array): Promise<boolean> {
+  for (let backoffMs = sender.backoffMs; Date.now() < endMs; backoffMs *= 2) {
+    const [status, retrySeconds] = await send(client, path, body);
+    if (Number.isFinite(endMs)) outcome.responses[status] = (outcome.responses[status] ?? 0) + 1;
+    if (status > 0 && status < 500) return status < 300;
+    await sleep(retrySeconds * 1000 || Math.min(backoffMs, sender.backoffMaxMs));
+  }
+  return false;
+}
+
+/** Each of these prepares its load, and returns the function that starts it. */
+type Start = () => void;
+
+function writes({ connections, samples, pauseMs }: Load & { kind: 'writes' }): Start {
+  const series = Math.min(samples, backlogSeries / connections);
+  const backlogs = Array.from(
+    { length: backlogSeries / series },
+    (_, i) => new Backlog(i * series, series, backlogStartMs),
+  );
+  const run = async (client: number): Promise<void> => {
+    await sleep((pauseMs * client) / connections);
+    for (let at = client; Date.now() < endMs; at = (at + connections) % backlogs.length) {
+      if (await deliver(client, '/api/v1/write', backlogs[at]?.next(samples))) outcome.done += samples;
+      if (pauseMs > 0) await sleep(pauseMs);
+    }
+  };
+  return () => Array.from({ length: connections }, (_, client) => run(client));
+}
+
+function discover(groups: readonly object[]): void {
+  writeFileSync(`${targetsFile}.new`, JSON.stringify(groups));
+  renameSync(`${targetsFile}.new`, targetsFile);
+}
+
+async function targets({ targets: count, series, labelBytes }: Load & { kind: 'targets' }): Promise<Start> {
+  const exposition = (): Buffer =>
+    Buffer.from(
+      Array.from(
+        { length: series },
+        () => `statements_total{sql="${randomBytes(labelBytes / 2).toString('hex')}"} 1\n`,
+      ).join(''),
+    );
+  const bodies = Array.from({ length: Math.min(count, 60) }, exposition);
+  const server = createServer({ keepAliveTimeout: 300_000 }, ({ url = '' }, response) => {
+    response.setHeader('content-type', 'text/plain; version=0.0.4');
+    response.end(bodies[Number(url.slice(1))], () => outcome.done++);
+  });
+  await once(server.listen({ port: 0, host: '127.0.0.1', backlog: 4_096 }), 'listening');
+  const groups = Array.from({ length: count }, (_, i) => ({
+    targets: [`127.0.0.1:${(server.address() as AddressInfo).port}`],
+    labels: { instance: `load-${i}`, __metrics_path__: `/${i % bodies.length}` },
+  }));
+  return () => discover(groups);
+}
+
+async function graphs({ clients }: Load & { kind: 'graphs' }): Promise<Start> {
+  for (let first = 0; first < graphSeries; first += 500)
+    await deliver(0, '/api/v1/write', new Backlog(first, 500, backlogStartMs).next(500 * graphSamples));
+  let sent = 0;
+  const run = async (client: number): Promise<void> => {
+    while (Date.now() < endMs) {
+      // No two have the same text, so neither a cache nor an earlier run helps.
+      const query = `sum by (instance) (rate({job="backlog", id!="${sent++}"}[10s]))`;
+      const [start, end] = [`${backlogStartMs / 1000}`, `${backlogStartMs / 1000 + graphSamples / 2}`];
+      if (
+        await deliver(
+          client,
+          `/api/v1/query_range?${new URLSearchParams({ query, start, end, step: '0.5' })}`,
+        )
+      )
+        outcome.done++;
+    }
+  };
+  return () => Array.from({ length: clients }, (_, client) => run(client));
+}
+
+const start =
+  load.kind === 'writes' ? writes(load) : await (load.kind === 'targets' ? targets(load) : graphs(load));
+endMs = Date.now() + durationMs;
+start();
+parentPort?.postMessage('started');
+await sleep(durationMs);
+discover([]);
+parentPort?.postMessage(outcome);
