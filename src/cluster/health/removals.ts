@@ -15,10 +15,17 @@ const grantedMs = 30_000;
 export interface Removal {
   readonly owner: HealthReport;
   readonly follower: string;
-  readonly followerReport: HealthReport | undefined;
+  readonly followerReport: (HealthReport & { readonly atMs?: number }) | undefined;
   /** A third node has just responded to the owner in time. */
   readonly reachesOthers: boolean;
   readonly demoted: readonly string[];
+}
+
+/** Whether the node has just reported that its own work holds up a worker. A sync would only add to that work. */
+function isBusy(report: Removal['followerReport'], nowMs: number): boolean {
+  if (report?.atMs === undefined || nowMs - report.atMs > repeatedWithinMs) return false;
+  const workerMs = waitOf(report, 'worker') ?? 0;
+  return workerMs >= slowMs.worker && report.loadMs >= workerMs;
 }
 
 export class Removals {
@@ -39,7 +46,9 @@ export class Removals {
     );
     // Over a broken link both ends find the other late. One of them must stay free to be demoted.
     const isMutual = this.#requests.get(`${follower} ${owner.node}`)?.isGranted === true;
-    const isGranted = (reachesOthers && !isSlower && !isMutual) || nowMs - firstMs >= refusedMsMax;
+    const isGranted =
+      (reachesOthers && !isSlower && !isMutual && !isBusy(followerReport, nowMs)) ||
+      nowMs - firstMs >= refusedMsMax;
     this.#requests.set(`${owner.node} ${follower}`, { firstMs, lastMs: nowMs, isGranted });
     return isGranted;
   }

@@ -57,6 +57,7 @@ export class ReplicaPeer {
   /** Proposals that are being collected, by kind and table version. */
   readonly #batches = new Map<string, { shards: number[]; epochs: number[]; done: Promise<void> }>();
   #dividingUntilMs: number;
+  #respondedMs = Number.NEGATIVE_INFINITY;
   #proposing = 0;
   #joinedMs = Number.NEGATIVE_INFINITY;
   /** The shard with the fewest replicas is last. */
@@ -79,7 +80,8 @@ export class ReplicaPeer {
         // A node that is replaying its WAL would receive each retry in full before it refuses it.
         if (!this.link.isReachable && !deps.view.isLive(node)) throw new Error(`${node} is down`);
         const responses = await deps.peers.replicate(node, frames, encodeFrames);
-        this.#dividingUntilMs = Math.min(this.#dividingUntilMs, this.clock.monotonicMs());
+        this.#respondedMs = this.clock.monotonicMs();
+        this.#dividingUntilMs = Math.min(this.#dividingUntilMs, this.#respondedMs);
         return responses;
       },
       onFailure: (reason) => deps.log.debug({ node, err: reason }, 'Failed to replicate samples to a node'),
@@ -150,7 +152,9 @@ export class ReplicaPeer {
     const usualMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
     const isLate = followed.some(({ state, follower }) => {
       const sinceMs = follower.writes[0]?.sinceMs ?? nowMs;
-      const limitMs = sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
+      // A follower that works through its queue is busy, and a sync would cost it more than the wait does.
+      const isBusy = isCaughtUp(follower) && nowMs - this.#respondedMs <= usualMs;
+      const limitMs = isBusy || sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
     this.#nextTimeout = isLate ? { ms: Math.min(timeoutMs.max, usualMs * 2), setAtMs: nowMs } : this.#timeout;
