@@ -11,7 +11,7 @@ export type DiscoveryMessage =
 
 export interface DiscoveryActorDeps {
   readonly discovery: Discovery;
-  readonly onGroups: (groups: readonly TargetGroup[]) => void;
+  readonly onGroups: (groups: readonly TargetGroup[]) => Promise<void>;
 }
 
 class DiscoveryBehavior implements Behavior<DiscoveryMessage> {
@@ -31,9 +31,9 @@ class DiscoveryBehavior implements Behavior<DiscoveryMessage> {
       .catch((error: unknown) => context.self.tell({ type: 'failed', error }));
   }
 
-  receive(message: DiscoveryMessage): void {
+  receive(message: DiscoveryMessage): Promise<void> {
     if (message.type === 'failed') throw message.error;
-    this.#deps.onGroups(message.groups);
+    return this.#deps.onGroups(message.groups);
   }
 }
 

@@ -9,7 +9,7 @@ import { errorText, type Timer } from '../../lib/base/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import type { GroupMessage } from '../worker/messages.ts';
 import { type DiscoveryMessage, discoveryProps } from './discovery_actor.ts';
-import { groupMessages, sameGroups } from './group_messages.ts';
+import { sameGroups, updatedMessages } from './group_messages.ts';
 
 type JobConfig = Pick<ScrapeConfig<{ readonly mechanism: string }>, 'jobName' | 'serviceDiscoveryConfigs'>;
 
@@ -133,7 +133,7 @@ export class DiscoveryManager {
   #start(section: { readonly mechanism: string }, text: string): Provider | undefined {
     const discovery = this.#create(section, this.#deps);
     if (discovery === undefined) return undefined;
-    const onGroups = (found: readonly TargetGroup[]): void => this.#found(text, found);
+    const onGroups = (found: readonly TargetGroup[]): Promise<void> => this.#found(text, found);
     const props = discoveryProps({ discovery, onGroups });
     const provider: Provider = {
       mechanism: section.mechanism,
@@ -145,17 +145,18 @@ export class DiscoveryManager {
     return provider;
   }
 
-  #found(text: string, found: readonly TargetGroup[]): void {
+  async #found(text: string, found: readonly TargetGroup[]): Promise<void> {
     const provider = this.#providers.get(text);
     if (provider === undefined) return;
     this.#deps.metrics.manager.receivedUpdates.inc({ name: this.#listener.name });
     // Most refreshes return the previous result, which needs no update.
     if (provider.found === found) return;
     provider.found = found;
-    const groups = groupMessages(found, provider.groups);
+    const groups = await updatedMessages(found, provider.groups, this.#deps.clock);
     if (provider.groups !== undefined && sameGroups(provider.groups, groups)) return;
     provider.groups = groups;
-    for (const [jobName, job] of this.#jobs) if (job.providers.has(text)) this.#publish(jobName, job);
+    for (const [jobName, job] of this.#jobs)
+      if (job.providers.get(text) === provider) this.#publish(jobName, job);
   }
 
   #stopUnused(): void {
@@ -195,10 +196,8 @@ export class DiscoveryManager {
 const isKnown = (providers: RunningJob['providers']): boolean =>
   [...providers.values()].every(({ groups }) => groups?.some(({ isUnread }) => isUnread) === false);
 
-const groupsOf = ({ providers, leftover }: RunningJob): readonly GroupMessage[] => [
-  ...leftover,
-  ...[...providers.values()].flatMap(({ groups }) => groups ?? []),
-];
+const groupsOf = ({ providers, leftover }: RunningJob): readonly GroupMessage[] =>
+  leftover.concat(...[...providers.values()].map(({ groups }) => groups ?? []));
 
 const sameKeys = (a: ReadonlyMap<string, unknown>, b: ReadonlyMap<string, unknown>): boolean =>
   a.size === b.size && [...a.keys()].every((key) => b.has(key));

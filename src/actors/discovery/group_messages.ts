@@ -1,5 +1,7 @@
 /** Target groups in the form that is sent between threads and nodes. */
+
 import type { TargetGroup } from '../../collect/discovery/index.ts';
+import { atOnce, type Clock, endsStep, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
 import { fromFlat } from '../../lib/model/index.ts';
 import { withSharedStrings } from '../shared_strings.ts';
 import type { GroupMessage } from '../worker/messages.ts';
@@ -7,22 +9,36 @@ import type { GroupMessage } from '../worker/messages.ts';
 const messages = new WeakMap<TargetGroup, GroupMessage>();
 const targetGroups = new WeakMap<GroupMessage, TargetGroup>();
 
+export const groupMessages = (found: readonly TargetGroup[]): GroupMessage[] =>
+  atOnce(messageSteps(found, []));
+
 /** Groups that equal one in `previous` keep its identity, which is what deltas go by. */
-export function groupMessages(
+export function updatedMessages(
   found: readonly TargetGroup[],
-  previous: readonly GroupMessage[] = [],
-): GroupMessage[] {
-  let bySource: Map<string, GroupMessage> | undefined;
-  return found.map((group) => {
-    const known = messages.get(group);
-    if (known !== undefined) return known;
-    bySource ??= new Map(previous.map((message) => [message.source, message]));
-    const fresh = { ...group, targets: group.targets.map(({ flat }) => flat), labels: group.labels.flat };
-    const before = bySource.get(group.source);
-    const message = before !== undefined && sameGroup(fresh, before) ? before : fresh;
-    messages.set(group, message);
-    return message;
-  });
+  previous: readonly GroupMessage[] | undefined,
+  clock: Clock,
+): Promise<GroupMessage[]> {
+  return inSlices(messageSteps(found, previous ?? []), new Pace(clock, new AbortController().signal));
+}
+
+function* messageSteps(
+  found: readonly TargetGroup[],
+  previous: readonly GroupMessage[],
+): Steps<GroupMessage[]> {
+  const bySource = new Map<string, GroupMessage>();
+  for (const message of previous) if (endsStep(bySource.set(message.source, message).size)) yield;
+  const all: GroupMessage[] = [];
+  for (const group of found) {
+    let message = messages.get(group);
+    if (message === undefined) {
+      const fresh = { ...group, targets: group.targets.map(({ flat }) => flat), labels: group.labels.flat };
+      const before = bySource.get(group.source);
+      message = before !== undefined && sameGroup(fresh, before) ? before : fresh;
+      messages.set(group, message);
+    }
+    if (endsStep(all.push(message))) yield;
+  }
+  return all;
 }
 
 /** For a group that has come from another node. */

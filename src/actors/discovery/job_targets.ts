@@ -53,7 +53,7 @@ type Former = Map<string, Map<string, PlacedTarget | null>>;
 const groupKey = ({ labels, isLocal }: GroupMessage): string => JSON.stringify([isLocal, labels]);
 
 export class JobTargets {
-  readonly #groups = new Map<GroupMessage, readonly PlacedTarget[]>();
+  #groups = new Map<GroupMessage, readonly PlacedTarget[]>();
   /** The number of targets with each identity. */
   readonly #identities = new Map<bigint, number>();
   #placing: Placing | undefined;
@@ -128,18 +128,25 @@ export class JobTargets {
     if (isReplaced) this.#relabeler = new Relabeler(relabelConfigs, metricNameValidationScheme);
     if (isReplaced) this.#hashes = new WeakMap();
     this.#placing = placing;
-    const current = new Set(groups);
-    const gone = [...this.#groups.keys()].filter((group) => !current.has(group));
-    const due = [...current].filter((group) => isReplaced || !this.#groups.has(group));
+    const [current, unmatched] = [new Set<GroupMessage>(), new Set<GroupMessage>()];
+    const due: GroupMessage[] = [];
+    for (const group of groups) {
+      if (!current.has(group) && (isReplaced || !this.#groups.has(group))) due.push(group);
+      current.add(group);
+      yield;
+    }
+    for (const group of this.#groups.keys()) {
+      if (!current.has(group)) unmatched.add(group);
+      yield;
+    }
     const changes: TargetChanges = { added: [], removed: [], invalid: [] };
     const next = new Map<GroupMessage, readonly PlacedTarget[]>();
-    const unmatched = new Set(gone);
     if (!isReplaced) yield* this.#adoptEqual(due, unmatched, next);
     const former = yield* this.#formerOf(isReplaced || next.size === due.length ? [] : unmatched);
     for (const group of due) {
       if (!next.has(group)) next.set(group, yield* this.#place(group, former, changes));
     }
-    this.#commit([...gone, ...due], next, changes);
+    yield* this.#commit(current, next, changes);
     return changes;
   }
 
@@ -149,7 +156,11 @@ export class JobTargets {
     unmatched: Set<GroupMessage>,
     next: Map<GroupMessage, readonly PlacedTarget[]>,
   ): Generator<void> {
-    const bySource = new Map([...unmatched].map((group) => [group.source, group]));
+    const bySource = new Map<string, GroupMessage>();
+    for (const group of due.length > 0 ? unmatched : []) {
+      bySource.set(group.source, group);
+      yield;
+    }
     for (const group of bySource.size > 0 ? due : []) {
       const old = bySource.get(group.source);
       if (old === undefined || !sameGroup(group, old) || !unmatched.delete(old)) continue;
@@ -217,21 +228,27 @@ export class JobTargets {
     return target;
   }
 
-  #commit(
-    replaced: readonly GroupMessage[],
+  *#commit(
+    current: ReadonlySet<GroupMessage>,
     next: ReadonlyMap<GroupMessage, readonly PlacedTarget[]>,
     { added, removed }: TargetChanges,
-  ): void {
-    this.#byShard = undefined;
-    const kept = new Set([...next.values()].flat());
-    for (const group of replaced) {
-      for (const target of this.#groups.get(group) ?? []) if (!kept.has(target)) removed.push(target);
-      this.#groups.delete(group);
+  ): Generator<void> {
+    const groups = new Map<GroupMessage, readonly PlacedTarget[]>();
+    const kept = new Set<PlacedTarget>();
+    for (const [group, targets] of next) {
+      for (const target of targets) kept.add(Object.assign(target, { group }));
+      yield;
+    }
+    for (const [group, targets] of this.#groups) {
+      if (current.has(group) && !next.has(group)) groups.set(group, targets);
+      else for (const target of targets) if (!kept.has(target)) removed.push(target);
+      yield;
     }
     for (const [group, targets] of next) {
-      for (const target of targets) target.group = group;
-      this.#groups.set(group, targets);
+      groups.set(group, targets);
+      yield;
     }
+    this.#groups = groups;
     for (const target of added) this.#renumber(target);
     for (const target of added) this.#count(target, 1);
     for (const target of removed) this.#count(target, -1);

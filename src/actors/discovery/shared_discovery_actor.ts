@@ -11,7 +11,7 @@ import type { ActorContext, ActorProps, Behavior, ReplyTo } from '../../lib/runt
 import { actorErrorCodes } from '../../storage/shards/index.ts';
 import type { GroupMessage, GroupsDelta } from '../worker/messages.ts';
 import { deltaPage } from './group_delta.ts';
-import { groupMessages, sameGroups } from './group_messages.ts';
+import { sameGroups, updatedMessages } from './group_messages.ts';
 
 /** The longest time that a follower waits for an update. */
 export const holdMs = 20_000;
@@ -80,10 +80,13 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     context.startTimer('idle', idleMs, { type: 'idle' });
   }
 
-  receive(message: SharedDiscoveryMessage, context: ActorContext<SharedDiscoveryMessage>): void {
+  async receive(
+    message: SharedDiscoveryMessage,
+    context: ActorContext<SharedDiscoveryMessage>,
+  ): Promise<void> {
     switch (message.type) {
       case 'published':
-        this.#publish(message.groups);
+        this.#publish(await updatedMessages(message.groups, this.#current?.groups, context.clock));
         break;
       case 'failed':
         throw message.error;
@@ -99,8 +102,7 @@ class SharedDiscoveryBehavior implements Behavior<SharedDiscoveryMessage> {
     }
   }
 
-  #publish(found: readonly TargetGroup[]): void {
-    const groups = groupMessages(found, this.#current?.groups);
+  #publish(groups: readonly GroupMessage[]): void {
     // Most refreshes return the previous result.
     if (this.#current !== undefined && sameGroups(this.#current.groups, groups)) return;
     this.#current = { version: `${this.#life}/${++this.#count}`, groups };

@@ -8,11 +8,10 @@ import { readFile, stat } from 'node:fs/promises';
 import { basename, dirname, extname } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import { decodeFileText } from '../../lib/config/index.ts';
-import { Labels } from '../../lib/model/index.ts';
 import type { FileSdConfig } from './config/static_types.ts';
 import { BadTargetsError } from './errors.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
-import { parseGroupList } from './group_list.ts';
+import { type GroupList, readGroupList } from './group_list.ts';
 import { type DiscoveryDeps, runRefreshLoop } from './refresh.ts';
 import { type Discovery, type Publish, type TargetGroup, unreadGroup } from './target_group.ts';
 
@@ -39,7 +38,7 @@ class FileDiscovery {
   #failures: string[] = [];
   #wake: () => void = () => undefined;
   /** The last good groups of each file that exists. */
-  #groups = new Map<string, readonly TargetGroup[]>();
+  #groups = new Map<string, GroupList>();
 
   constructor(config: FileSdConfig, deps: DiscoveryDeps) {
     this.#config = config;
@@ -76,7 +75,7 @@ class FileDiscovery {
     await this.#watchDirectories();
     const paths = new Set<string>();
     for (const pattern of this.#config.files) for (const path of await expandGlob(pattern)) paths.add(path);
-    const groups = new Map<string, readonly TargetGroup[]>();
+    const groups = new Map<string, GroupList>();
     for (const path of paths) {
       const found = await this.#read(path);
       if (found !== undefined) groups.set(path, found);
@@ -85,23 +84,21 @@ class FileDiscovery {
       if (!groups.has(path)) metrics.fileMtime.remove({ filename: path });
     this.#groups = groups;
     metrics.fileScanDuration.observe((clock.monotonicMs() - startedAtMs) / 1000);
-    return [...groups.values()].flat();
+    return [...groups.values()].flatMap((list) => list.groups);
   }
 
   /** Undefined when the file doesn't exist. */
-  async #read(path: string): Promise<readonly TargetGroup[] | undefined> {
-    const { log, metrics } = this.#deps;
+  async #read(path: string): Promise<GroupList | undefined> {
+    const { log, metrics, clock } = this.#deps;
+    const last = this.#groups.get(path);
     try {
       const { size, mtimeMs } = await stat(path);
       if (size > fileBytesMax) throw new BadTargetsError(`${size} bytes, at most ${fileBytesMax} are read`);
       const text = decodeFileText(await readFile(path));
-      const listed = parseGroupList(text, extname(path).toLowerCase() === '.json' ? 'json' : 'yaml');
+      const syntax = extname(path).toLowerCase() === '.json' ? 'json' : 'yaml';
+      const list = await readGroupList(text, { source: path, label: filePathLabel, syntax, last }, clock);
       metrics.fileMtime.set({ filename: path }, mtimeMs / 1000);
-      return listed.map(({ targets, labels }, index) => ({
-        source: `${path}:${index}`,
-        targets,
-        labels: Labels.fromRecord({ ...labels, [filePathLabel]: path }),
-      }));
+      return list;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
       metrics.fileReadErrors.inc();
@@ -110,7 +107,7 @@ class FileDiscovery {
         { path, err: errorText(error) },
         'Failed to read a target file; keeping its previous targets',
       );
-      return this.#groups.get(path) ?? [unreadGroup(path)];
+      return last ?? { digest: '', groups: [unreadGroup(path)] };
     }
   }
 

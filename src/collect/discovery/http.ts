@@ -2,7 +2,6 @@
  * Targets behind a URL: a JSON list of groups, asked for again at an interval
  * (prometheus.io/docs/prometheus/latest/http_sd). An answer that is not one keeps the last good targets.
  */
-import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
 import {
@@ -15,10 +14,9 @@ import {
   shownUrl,
   statusText,
 } from '../../lib/http/index.ts';
-import { Labels } from '../../lib/model/index.ts';
 import type { HttpSdConfig } from './config/basic.ts';
 import { BadTargetsError, HttpDiscoveryError } from './errors.ts';
-import { parseGroupList } from './group_list.ts';
+import { type GroupList, readGroupList } from './group_list.ts';
 import { type DiscoveryDeps, runRefreshLoop } from './refresh.ts';
 import type { Discovery, Publish, TargetGroup } from './target_group.ts';
 
@@ -47,7 +45,7 @@ class HttpDiscovery {
   readonly #deps: DiscoveryDeps;
   /** Opened by the first refresh that finds its TLS files. */
   #connections: HttpConnections | undefined;
-  #last: { readonly digest: string; readonly groups: readonly TargetGroup[] } | undefined;
+  #last: GroupList | undefined;
 
   constructor(config: HttpSdConfig, deps: DiscoveryDeps) {
     this.#config = config;
@@ -108,21 +106,13 @@ class HttpDiscovery {
       throw new HttpDiscoveryError(`unsupported content type ${JSON.stringify(contentType)}`);
     }
     if (body.isCut) throw tooLarge();
-    return this.#groupsOf(await unpacked(body.bytes, response));
-  }
-
-  /** Most answers are the one before, and a long list takes a while to read. */
-  #groupsOf(body: Buffer): readonly TargetGroup[] {
-    const { url } = this.#config;
-    const digest = createHash('sha256').update(body).digest('hex');
-    if (this.#last?.digest === digest) return this.#last.groups;
-    const groups = parseGroupList(body.toString('utf8'), 'json').map(({ targets, labels }, index) => ({
-      source: `${url}:${index}`,
-      targets,
-      labels: Labels.fromRecord({ ...labels, [urlLabel]: url }),
-    }));
-    this.#last = { digest, groups };
-    return groups;
+    const text = (await unpacked(body.bytes, response)).toString('utf8');
+    this.#last = await readGroupList(
+      text,
+      { source: url, label: urlLabel, syntax: 'json', last: this.#last },
+      this.#deps.clock,
+    );
+    return this.#last.groups;
   }
 }
 

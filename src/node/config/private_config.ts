@@ -2,9 +2,11 @@
  * The parts of a configuration that its hash leaves out: secrets, because the API shows that hash, and target files, because
  * they change without a reload. Nodes exchange only short, keyed digests of them.
  */
+
 import { createHmac } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { GroupMessage } from '../../actors/index.ts';
+import { endsStep, inSlices, Pace, type Steps, systemClock } from '../../lib/base/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import type { FileReader } from './config.ts';
 import type { ConfigSummary } from './config_summary.ts';
@@ -30,13 +32,22 @@ function secretFilesIn(value: unknown): string[] {
 const digestsOfGroups = new WeakMap<GroupMessage, number>();
 
 /** A sum over the targets, so that neither their order nor the file's path matters. */
-function digestOfGroup(group: GroupMessage): number {
-  const labels = group.labels.filter((_, at, all) => all[at - (at % 2)] !== '__meta_filepath');
-  const add = (sum: number, target: readonly string[]): number =>
-    (sum + crc32(`${labels}\n${target}`)) % 2 ** 32;
-  const digest = digestsOfGroups.get(group) ?? group.targets.reduce(add, 0);
-  digestsOfGroups.set(group, digest);
-  return digest;
+function* digestOfGroups(groups: readonly GroupMessage[]): Steps<number> {
+  let [sum, count] = [0, 0];
+  for (const group of groups) {
+    let digest = digestsOfGroups.get(group);
+    if (digest === undefined) {
+      const labels = group.labels.filter((_, at, all) => all[at - (at % 2)] !== '__meta_filepath');
+      digest = 0;
+      for (const target of group.targets) {
+        digest = (digest + crc32(`${labels}\n${target}`)) % 2 ** 32;
+        if (endsStep(count++)) yield;
+      }
+      digestsOfGroups.set(group, digest);
+    }
+    sum = (sum + digest) % 2 ** 32;
+  }
+  return sum;
 }
 
 export interface PrivateSources {
@@ -90,7 +101,7 @@ export async function privateSummary({
       add(
         'target files of scrape jobs',
         job,
-        groups.reduce((sum, group) => (sum + digestOfGroup(group)) % 2 ** 32, 0),
+        await inSlices(digestOfGroups(groups), new Pace(systemClock, new AbortController().signal)),
       );
   return summary;
 }
