@@ -24,6 +24,17 @@ groups:
             {{ with printf "torchring_slow_node_info{member=%q}" $labels.member | query }}{{ . | first | label "evidence" }}.
             {{ . | first | label "remedy" }}{{ end }}
           runbook: docs/troubleshoot/nodes.md#a-node-is-slow
+      - alert: TorchringOverloaded
+        # The source is no label of the alert, because a change would page again.
+        expr: max by (job, code) (torchring_node_problem{code="overloaded"})
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: Torchring is overloaded.
+          description: >-
+            {{ range query "topk by (work) (1, count by (work, source) (torchring_overload_info))" | sortByLabel "work" }}Of the
+            {{ .Labels.work }}, {{ .Labels.source }} takes most. {{ end }}{{ with query "torchring_problem_info{code='overloaded'}" }}{{ . | first | label "remedy" }}{{ end }}
+          runbook: docs/operate/overload.md#finding-the-source
       - alert: TorchringCertificateExpiring
         # Once it has expired, TorchringError fires.
         expr: max by (job, instance) (torchring_node_problem{code="certificate_expiring"})
@@ -67,7 +78,7 @@ groups:
           runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress|certificate_expiring"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress|certificate_expiring|overloaded"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }

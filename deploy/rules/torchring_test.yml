@@ -333,3 +333,28 @@ tests:
             exp_annotations:
               summary: Old blocks on node a are not moving to the bucket.
               runbook: docs/troubleshoot/bucket.md#blocks-do-not-move
+  - name: an overload names its source and the remedy
+    interval: 1m
+    input_series:
+      - {
+          series: 'torchring_node_problem{job="torchring", instance="a", code="overloaded", severity="warning"}',
+          values: 1x20,
+        }
+      - {
+          series: 'torchring_overload_info{job="torchring", instance="a", work="writes", source="sender shop"}',
+          values: 1x20,
+        }
+      - {
+          series: 'torchring_problem_info{job="torchring", instance="a", code="overloaded", remedy="Add nodes."}',
+          values: 1x20,
+        }
+    alert_rule_test:
+      - { eval_time: 20m, alertname: TorchringWarning }
+      - eval_time: 2m
+        alertname: TorchringOverloaded
+        exp_alerts:
+          - exp_labels: { job: torchring, code: overloaded, severity: warning }
+            exp_annotations:
+              summary: Torchring is overloaded.
+              description: Of the writes, sender shop takes most. Add nodes.
+              runbook: docs/operate/overload.md#finding-the-source

@@ -4,11 +4,17 @@ import { singleEntry } from '../../cluster/index.ts';
 import { populateTarget, Relabeler, type ScrapeConfig } from '../../collect/scrape/index.ts';
 import { dropMetric, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
 import { Registry, seededRandom, silentLogger } from '../../lib/base/index.ts';
+import { isCall } from '../../lib/calls/testing/index.ts';
 import { fromFlat, Labels, placementShard } from '../../lib/model/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
 import { LocalWorkers } from '../control/local_workers.ts';
-import type { GroupMessage, TargetsSync, WorkerMessage } from '../worker/messages.ts';
+import {
+  type GroupMessage,
+  pageTakenCall,
+  type TargetsSync,
+  type WorkerMessage,
+} from '../worker/messages.ts';
 import { TargetAssigner } from './target_assigner.ts';
 
 const layout = { shards: 16, stores: 4, workers: 2 };
@@ -56,8 +62,14 @@ class World {
   async deliver(): Promise<number> {
     await this.scheduler.runFor(1_000);
     let count = 0;
+    let hasMore = false;
     for (const [index, inbox] of this.inboxes.entries()) {
       for (const message of inbox.takeAll()) {
+        if (isCall(pageTakenCall, message)) {
+          message.replyTo.ok(undefined);
+          hasMore = true;
+          continue;
+        }
         if (message.type === 'targetsSynced') this.sync = message.sync;
         if (message.type !== 'targets') continue;
         const { added, removed, refusal } = message.update;
@@ -67,7 +79,7 @@ class World {
         count += added.length + removed.length;
       }
     }
-    return count;
+    return hasMore ? count + (await this.deliver()) : count;
   }
 
   get addresses(): string[][] {

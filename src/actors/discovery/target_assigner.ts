@@ -5,7 +5,14 @@
 
 import type { ShardTable } from '../../cluster/index.ts';
 import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../collect/scrape/settings.ts';
-import { type Clock, errorText, type Logger, Pace, type Registry } from '../../lib/base/index.ts';
+import {
+  beginShrinking,
+  type Clock,
+  errorText,
+  type Logger,
+  Pace,
+  type Registry,
+} from '../../lib/base/index.ts';
 import type { LabelsFlat } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
@@ -40,6 +47,8 @@ interface Job {
   refusal: string;
 }
 
+/** The control thread allocates too little to ever collect the garbage of so many removed targets. */
+const collectedTargetsMin = 20_000;
 const neverAborted = new AbortController().signal;
 
 export class TargetAssigner {
@@ -226,6 +235,7 @@ export class TargetAssigner {
     for (const target of removed) if (this.#isScrapedHere(target)) this.#feedOf(target)?.remove(name, target);
     if (job.refusal !== targets.refusal) for (const feed of this.#feeds) feed.touch(name);
     if (job.isComplete !== isComplete) for (const feed of this.#feeds) feed.sync();
+    if (removed.length > collectedTargetsMin) this.#deps.clock.after(0, beginShrinking);
     job.refusal = targets.refusal;
     job.isComplete = isComplete;
   }

@@ -1,7 +1,14 @@
 /** Sends one worker the changes of its targets, in pages. Changes that cancel out while they wait are not sent. */
+
 import { type Clock, nextTurn } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
-import type { TargetsSync, TargetsUpdate, WorkerMessage } from '../worker/messages.ts';
+import {
+  pageTakenCall,
+  type TargetsSync,
+  type TargetsUpdate,
+  type WorkerMessage,
+} from '../worker/messages.ts';
 import { discoveredLabels, type PlacedTarget } from './job_targets.ts';
 
 /** Encoding a page must not delay gossip or Raft. */
@@ -20,6 +27,18 @@ interface Deps {
   readonly sync: () => TargetsSync;
   readonly onError: (error: unknown) => void;
 }
+
+function takePage<T>(from: Set<T>): T[] {
+  const page: T[] = [];
+  for (const item of from) {
+    from.delete(item);
+    if (page.push(item) === pageTargets) break;
+  }
+  return page;
+}
+
+const isFullPage = (message: WorkerMessage): boolean =>
+  message.type === 'targets' && message.update.added.length + message.update.removed.length >= pageTargets;
 
 export class WorkerFeed {
   readonly #deps: Deps;
@@ -71,8 +90,13 @@ export class WorkerFeed {
     // The worker must get a new shard table first, to tell a target that has moved from one that is gone.
     await Promise.resolve();
     for (let message = this.#next(); message !== undefined; message = this.#next()) {
-      await this.#deps.worker()?.tellWhenRoom(message).catch(this.#deps.onError);
-      if (this.#unsent.size > 0) await nextTurn(this.#deps.clock);
+      const worker = this.#deps.worker();
+      await worker?.tellWhenRoom(message).catch(this.#deps.onError);
+      if (this.#unsent.size === 0) continue;
+      // Otherwise writes, queries and shard tables would wait in the worker's mailbox behind all pages.
+      if (worker !== undefined && isFullPage(message))
+        await callThread(worker, pageTakenCall, undefined).catch(() => undefined);
+      await nextTurn(this.#deps.clock);
     }
     this.#isSending = false;
   }
@@ -87,13 +111,11 @@ export class WorkerFeed {
 
   /** Removals come last, so that a target whose discovered labels change is never without an entry. */
   #page(job: string, unsent: Unsent): TargetsUpdate {
-    const page: PlacedTarget[] = [];
-    for (const target of unsent.added) {
-      unsent.added.delete(target);
-      if (page.push(target) === pageTargets) break;
-    }
-    const isLast = unsent.added.size === 0;
-    if (isLast) this.#unsent.delete(job);
+    const page = takePage(unsent.added);
+    const removed = unsent.added.size === 0 ? takePage(unsent.removed) : [];
+    // Jobs take turns, so that a huge one delays no other.
+    this.#unsent.delete(job);
+    if (unsent.added.size + unsent.removed.size > 0) this.#unsent.set(job, unsent);
     return {
       job,
       added: page.map((target) => ({
@@ -101,7 +123,7 @@ export class WorkerFeed {
         labels: discoveredLabels(target).flat,
         isLocal: target.group.isLocal === true,
       })),
-      removed: isLast ? [...unsent.removed] : [],
+      removed,
       refusal: this.#deps.refusalOf(job),
     };
   }

@@ -190,3 +190,21 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.match(metrics, /^prometheus_engine_query_samples_total 7$/m);
   assert.match(metrics, /^prometheus_engine_query_samples_read_total 4$/m);
 });
+
+test('queries like a heavy one run two at a time, and a small one passes them', async () => {
+  const world = new World(20);
+  const run = (expr: string) => world.service.query({ ...spec, expr }, never, {});
+  const first = run('sum(big{n="first"})');
+  const samples = { totalSamples: 5e7, samplesRead: 0, peakSamples: 0, peakShared: 0, series: 1, workMs: 1 };
+  (await world.queries())[0]?.replyTo.ok({
+    ...response,
+    stats: { samples, timings: { preparation: 0, evaluation: 0, sorting: 0 } },
+  });
+  await first;
+  for (let n = 0; n < 30; n++) void run(`sum(big{n="${n}"})`);
+  void run('up');
+  assert.deepEqual(
+    (await world.queries()).map(({ request }) => request.expr),
+    ['sum(big{n="0"})', 'sum(big{n="1"})', 'up'],
+  );
+});

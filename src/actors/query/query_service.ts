@@ -1,4 +1,10 @@
-import { type Clock, CodedError, Gate, type OnRefusal } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  type EntranceObserver,
+  type OnRefusal,
+  OverloadError,
+} from '../../lib/base/index.ts';
 import { callThread, type LocalCall, type Thread } from '../../lib/calls/index.ts';
 import { ExecutionError, QueryCanceledError, QueryTimeoutError } from '../../lib/promql/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
@@ -21,6 +27,7 @@ import {
   type Turn,
 } from './query_accounting.ts';
 import type { QueryActivity } from './query_activity.ts';
+import { QueryEntrance, type QueryTicket, type QueryWork } from './query_entrance.ts';
 import { RunningQueries } from './running_queries.ts';
 
 /** Time that the coordinating worker may take beyond the query's timeout. */
@@ -35,6 +42,7 @@ export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly workers: LocalWorkers;
   readonly concurrencyMax: number;
   readonly onRefusal?: OnRefusal;
+  readonly observer?: EntranceObserver;
   readonly blocked: () => readonly BlockedQuery[] | undefined;
   readonly usage: CallerUsage;
   /**
@@ -50,7 +58,8 @@ export class QueryService {
   readonly #accounting: QueryAccounting;
   readonly #workers: LocalWorkers;
   readonly #blocked: QueryServiceDeps['blocked'];
-  readonly #gate: Gate;
+  readonly #entrance: QueryEntrance;
+  readonly #onRefusal: OnRefusal | undefined;
   readonly #clock: Clock;
   readonly #ready: (withinMs: number) => Promise<boolean>;
 
@@ -62,17 +71,13 @@ export class QueryService {
     this.cancelable = new RunningQueries(clock);
     this.#ready = ready;
     this.#workers = workers;
-    this.#gate = new Gate({
-      max: concurrencyMax,
+    this.#entrance = new QueryEntrance({
+      clock,
+      observer: deps.observer,
+      entriesMax: concurrencyMax,
       waitingMax: concurrencyMax * waitingPerRunningMax,
-      whenFull: (consumer) => {
-        deps.onRefusal?.('query_queue', consumer);
-        return new CodedError(
-          actorErrorCodes.tooManyQueries,
-          'too many queries are waiting, try again later',
-        );
-      },
     });
+    this.#onRefusal = deps.onRefusal;
     this.#clock = clock;
   }
 
@@ -81,7 +86,7 @@ export class QueryService {
   }
 
   get running(): number {
-    return this.#gate.inside;
+    return this.#entrance.inside;
   }
 
   query(spec: QuerySpec, signal: AbortSignal, origin: QueryOrigin): Promise<ResponseMessage> {
@@ -89,7 +94,14 @@ export class QueryService {
     const worker = spec.instant ? undefined : () => this.#workers.nextFor(spec.expr);
     return this.#accounting.one(spec, origin, (turn, traced) =>
       this.cancelable.track(spec.expr, turn, signal, (either) =>
-        this.#run(queryCall, { ...traced, blocked: this.#blocked() }, either, turn, worker),
+        this.#run(
+          queryCall,
+          { ...traced, blocked: this.#blocked() },
+          { text: spec.expr, rangeMs: spec.endMs - spec.startMs },
+          either,
+          turn,
+          worker,
+        ),
       ),
     );
   }
@@ -108,7 +120,9 @@ export class QueryService {
     { caller, consumer, scope }: Caller,
   ): Promise<ResponseMessage> {
     const turn = { caller, consumer, scope, queueSeconds: 0 };
-    return this.cancelable.track(text, turn, signal, (either) => this.#run(call, spec, either, turn));
+    return this.cancelable.track(text, turn, signal, (either) =>
+      this.#run(call, spec, { text, rangeMs: 0 }, either, turn),
+    );
   }
 
   /** For other kinds of reads: whether a read that begins now has a current shard table. */
@@ -116,19 +130,16 @@ export class QueryService {
     return this.#ready(lookupTimeoutMs);
   }
 
-  /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMs`. */
-  async #enter(signal: AbortSignal, waitMs: number, { consumer }: Turn): Promise<void> {
+  /** Rejects with `too_many_queries`, QueryCanceledError, or QueryTimeoutError after `waitMaxMs`. */
+  async #enter(work: QueryWork, signal: AbortSignal): Promise<QueryTicket> {
     signal.throwIfAborted();
-    if (this.#gate.tryEnter(consumer)) return;
-    const waiting = new AbortController();
-    const onAbort = (): void => waiting.abort(new QueryCanceledError('query queue'));
-    const timer = this.#clock.after(waitMs, () => waiting.abort(new QueryTimeoutError('query queue')));
-    signal.addEventListener('abort', onAbort, { once: true });
     try {
-      await this.#gate.enter(waiting.signal, consumer);
-    } finally {
-      timer.cancel();
-      signal.removeEventListener('abort', onAbort);
+      return await this.#entrance.enter(work, signal);
+    } catch (error) {
+      if (!(error instanceof OverloadError)) throw new QueryCanceledError('query queue');
+      if (error.reason === 'late') throw new QueryTimeoutError('query queue');
+      this.#onRefusal?.('query_queue', work.source);
+      throw new CodedError(actorErrorCodes.tooManyQueries, 'too many queries are waiting, try again later');
     }
   }
 
@@ -136,17 +147,19 @@ export class QueryService {
   async #run<Spec extends ReadSpec>(
     call: LocalCall<Spec, ResponseMessage>,
     spec: Spec,
+    query: Pick<QueryWork, 'text' | 'rangeMs'>,
     signal: AbortSignal,
     turn: Turn,
     chosen: () => Thread = () => this.#workers.next(),
   ): Promise<ResponseMessage> {
     const timeoutMs = spec.limits?.timeoutMs ?? lookupTimeoutMs;
     const startedMs = this.#clock.monotonicMs();
-    try {
-      await this.#enter(signal, timeoutMs, turn);
-    } finally {
+    const name = turn.caller === undefined ? query.text : `of ${turn.caller}: ${query.text}`;
+    const work = { ...query, source: turn.consumer ?? '', name, waitMaxMs: timeoutMs };
+    const ticket = await this.#enter(work, signal).finally(() => {
       turn.queueSeconds = (this.#clock.monotonicMs() - startedMs) / 1000;
-    }
+    });
+    let response: ResponseMessage | undefined;
     const { queueSeconds } = turn;
     const left = (): number => Math.max(1, Math.ceil(timeoutMs - (this.#clock.monotonicMs() - startedMs)));
     try {
@@ -155,7 +168,8 @@ export class QueryService {
       const leftMs = left();
       const limits = spec.limits && { ...spec.limits, timeoutMs: leftMs };
       const options = { signal, scope: turn.scope, deadlineMs: leftMs + marginMs };
-      return await callThread(chosen(), call, { ...spec, queueSeconds, isTableOld, limits }, options);
+      response = await callThread(chosen(), call, { ...spec, queueSeconds, isTableOld, limits }, options);
+      return response;
     } catch (error) {
       if (error instanceof CodedError && error.code === blockedQueryCode) {
         this.usage.add(turn, { blockedQueries: 1 });
@@ -165,7 +179,7 @@ export class QueryService {
       // The worker is too busy to notice the timeout itself.
       throw new QueryTimeoutError('expression evaluation');
     } finally {
-      this.#gate.leave(turn.consumer);
+      ticket.leave(response?.stats ? [response.stats] : []);
       const querySeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
       this.usage.add(turn, { queries: 1, querySeconds });
     }

@@ -9,13 +9,14 @@ import {
   type QueryResponse,
   type RuleGroupDeps,
 } from '../../alerts/rules/index.ts';
-import { type Clock, errorText, Gate, type Logger, type Registry } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, overloadReporter, type Registry } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import { fromFlat, isSubscope, scopeTest, type WriteBatch } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
 import type { Engine } from '../../query/promql/index.ts';
 import {
+  type BatchResults,
   type Queries,
   type QueryLimits,
   QueryMetrics,
@@ -26,6 +27,7 @@ import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
+import { QueryEntrance } from '../query/query_entrance.ts';
 import { FullDisks } from './full_disks.ts';
 import { type RuleOptions, type RuleSupportMessage, refusalsCall } from './messages.ts';
 import type { TableCheck } from './table_check.ts';
@@ -42,8 +44,8 @@ function responseOf({ samples, warnings, isUnsettled, stats }: VectorResult): Qu
 }
 
 /** Rules never wait behind users' queries. A group runs one request at a time, which bounds the queue. */
-const gateOf = (max: number): Gate =>
-  new Gate({ max, waitingMax: Number.POSITIVE_INFINITY, whenFull: () => new RangeError('unbounded') });
+const entranceOf = (entriesMax: number, deps: RuleSourcesDeps): QueryEntrance =>
+  new QueryEntrance({ clock: deps.clock, observer: overloadReporter('rules', deps), entriesMax });
 
 export interface RuleSourcesDeps {
   readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads'>;
@@ -70,10 +72,11 @@ export class RuleSources {
     queryConcurrencyMax: 0,
     hasQueryLog: false,
   };
-  #gate = gateOf(0);
+  #entrance: QueryEntrance;
 
   constructor(deps: RuleSourcesDeps) {
     this.#deps = deps;
+    this.#entrance = entranceOf(0, deps);
     this.#table = deps.tableCheck;
     this.#disks = new FullDisks(deps.view, deps.clock);
     this.#accounting = new QueryAccounting({
@@ -93,7 +96,7 @@ export class RuleSources {
 
   configure(options: RuleOptions): void {
     if (options.queryConcurrencyMax !== this.#options.queryConcurrencyMax)
-      this.#gate = gateOf(options.queryConcurrencyMax);
+      this.#entrance = entranceOf(options.queryConcurrencyMax, this.#deps);
     this.#options = options;
   }
 
@@ -121,7 +124,7 @@ export class RuleSources {
             { ...this.#specAt(timeMs), expr, ...(reads && { scope: reads, consumer }) },
             { ruleGroup: { file, name } },
             (turn, spec) =>
-              this.#run(spec, turn, signal, (admitted) =>
+              this.#run(spec, { name, text: expr }, turn, signal, (admitted) =>
                 this.#deps.queries.vector({ ...admitted, round }, signal),
               ),
           ),
@@ -168,7 +171,7 @@ export class RuleSources {
       { ...this.#specAt(timeMs), queries },
       { ruleGroup: { file, name } },
       (turn, spec) =>
-        this.#run(spec, turn, signal, (admitted) =>
+        this.#run(spec, { name, text: `${name} ${queries[0]?.expr}` }, turn, signal, (admitted) =>
           this.#deps.queries.vectors({ ...admitted, round }, signal),
         ),
     );
@@ -178,28 +181,30 @@ export class RuleSources {
     });
   };
 
-  async #run<S extends Omit<QuerySpec, 'expr'>, R>(
+  async #run<S extends Omit<QuerySpec, 'expr'>, R extends VectorResult | BatchResults>(
     spec: S,
+    rule: { readonly name: string; readonly text: string },
     turn: Turn,
     signal: AbortSignal,
     execute: (spec: S) => Promise<R>,
   ): Promise<R> {
     const { clock, whenServing } = this.#deps;
-    const gate = this.#gate;
-    if (!gate.tryEnter(spec.consumer)) {
-      const startMs = clock.monotonicMs();
-      await gate.enter(signal, spec.consumer);
-      turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
-    }
+    const startMs = clock.monotonicMs();
+    const work = { ...rule, source: spec.consumer ?? '', rangeMs: 0, waitMaxMs: spec.limits.timeoutMs };
+    const ticket = await this.#entrance.enter(work, signal);
+    turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
+    let results: BatchResults = [];
     try {
       const isTableOld = !(await this.#table.isCurrent());
       signal.throwIfAborted();
-      return await whenServing(() => execute({ ...spec, isTableOld }));
+      const result = await whenServing(() => execute({ ...spec, isTableOld }));
+      results = ([] as BatchResults).concat(result);
+      return result;
     } catch (error) {
       // Alerts keep their state while a shard split prevents this worker from reading.
       throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
-      gate.leave(spec.consumer);
+      ticket.leave(results.flatMap((result) => (typeof result === 'string' ? [] : (result.stats ?? []))));
     }
   }
 

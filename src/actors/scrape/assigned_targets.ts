@@ -16,7 +16,14 @@ export interface AssignedTarget {
   readonly target: Target | undefined;
 }
 
+/** The memory of a small target once it has been scraped: its actor, caches, connection and series. */
+const targetBytes = 32 * 1024;
+
 export class AssignedTargets {
+  /** The running targets that have not been scraped yet, and so have not taken their memory. */
+  unscraped = 0;
+  /** The targets that there is no memory for, by ID. */
+  readonly refused: Map<number, TargetsUpdate['added'][number]> = new Map();
   /** Not empty if the job has more targets than its `target_limit`: all of them then fail. */
   refusal = '';
   #pool: ScrapePool;
@@ -48,15 +55,26 @@ export class AssignedTargets {
 
   /** Returns the keys of the targets that have changed. */
   apply({ added, removed, refusal }: TargetsUpdate): TargetKey[] {
-    const changed = [
-      ...added.map(({ id, labels, isLocal }) =>
-        this.#byId.has(id) ? undefined : this.#add(id, withSharedStrings(labels), isLocal),
-      ),
-      ...removed.map((id) => this.#remove(id)),
-    ].filter((key) => key !== undefined);
+    for (const target of added) if (!this.#byId.has(target.id)) this.refused.set(target.id, target);
+    for (const id of removed) this.refused.delete(id);
+    const changed = [...this.admit(added.length), ...removed.map((id) => this.#remove(id))].filter(
+      (key) => key !== undefined,
+    );
     if (refusal === this.refusal) return changed;
     this.refusal = refusal;
     return [...this.keys(), ...changed];
+  }
+
+  /** Takes up to so many of the refused targets, as far as the memory allows. Returns their keys. */
+  admit(countMax: number): TargetKey[] {
+    const keys: (TargetKey | undefined)[] = [];
+    for (const { id, labels, isLocal } of this.refused.values()) {
+      const promisedBytes = (this.unscraped + keys.length) * targetBytes;
+      if (keys.length === countMax || !this.#pool.admission.mayGrow(targetBytes, promisedBytes)) break;
+      this.refused.delete(id);
+      keys.push(this.#add(id, withSharedStrings(labels), isLocal));
+    }
+    return keys.filter((key) => key !== undefined);
   }
 
   #add(id: number, discovered: LabelsFlat, isLocal: boolean): TargetKey | undefined {

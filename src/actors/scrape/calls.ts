@@ -21,6 +21,7 @@ import {
 } from '../../lib/model/index.ts';
 import { parseSelector } from '../../query/promql/index.ts';
 import type { HostedShards } from '../../storage/shards/index.ts';
+import { pageTakenCall } from '../worker/messages.ts';
 import { storedMetadata } from '../worker/stored_metadata.ts';
 import { detoursCall } from './detour_report.ts';
 import type { ActiveTarget, ScrapeManager } from './scrape_manager.ts';
@@ -55,6 +56,7 @@ export function handleScrapeCalls({ calls, scrapes, hosted }: Parts): void {
   );
   calls.handle(targetMetadataCall, (request, { scope }) => targetMetadata(scrapes, request, scope));
   calls.handle(detoursCall, () => [scrapes.detours()]);
+  calls.handle(pageTakenCall, () => undefined);
   calls.handle(drainScrapesCall, () => scrapes.drain());
 }
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { BodyRoom, createHttpClient, type HttpClient } from '../../collect/scrape/index.ts';
+import { BodyRoom, createHttpClient, type HttpClient, ScrapeAdmission } from '../../collect/scrape/index.ts';
 import { httpDefaults, scrapeConfig, targetAt } from '../../collect/scrape/testing/fixtures.ts';
 import { systemClock as clock } from '../../lib/base/index.ts';
 import { ClusterView } from '../../storage/shards/index.ts';
@@ -31,7 +31,7 @@ async function setUp(context: TestContext, role: 'proxy' | 'target') {
     room,
   );
   const client: HttpClient = role === 'proxy' ? real : { ...real, get: (get) => real.get({ ...get, url }) };
-  const pool = new ScrapePool(config, client);
+  const pool = new ScrapePool(config, client, new ScrapeAdmission(clock).ofJob('job'));
   const { signal } = new AbortController();
   const execute = async ({ payload }: { payload: Uint8Array }) => {
     const parts = await fetches.serve(payload, signal);

@@ -110,6 +110,8 @@ export class PeerFetches {
     if (pool === undefined || target === undefined)
       throw new CodedError('unavailable', `${view.self} has not discovered this target`);
     const { config, client } = pool;
+    const ticket = await pool.admission.enter(0, signal);
+    ticket.sent();
     let isConnected = false;
     try {
       const { body, release, ...outcome } = await client.get({
@@ -118,6 +120,7 @@ export class PeerFetches {
         timeoutMs: Math.min(timeoutMs, target.timeoutMs),
         bodyBytesMax: config.bodySizeLimitBytes,
         keepsEncoding: true,
+        ticket,
         signal,
         onConnect: (address) => {
           if (address !== undefined && isMachineLocal(address))
@@ -134,6 +137,8 @@ export class PeerFetches {
       // A reload has closed the client, which says nothing about the target.
       if (poolOf(name[0]) !== pool) return this.serve(payload, signal);
       return [toJson({ code: error.code, message: error.message, isConnected } satisfies FetchOutcome)];
+    } finally {
+      ticket.leave();
     }
   }
 

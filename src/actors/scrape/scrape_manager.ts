@@ -12,16 +12,27 @@ import {
   type MetadataSize,
   type MetricMetadata,
   registerMetadataMetrics,
+  ScrapeAdmission,
   type ScrapeConfig,
   ScrapeLoop,
   type ScrapeLoopDeps,
+  type ScrapeMemory,
   type ScrapeMetrics,
   type Target,
   targetOffsetMs,
   timestampToleranceMsDefault,
 } from '../../collect/scrape/index.ts';
 import type { Staleness, WriterLease } from '../../collect/staleness/index.ts';
-import { type Clock, errorText, type Logger, type Random, type Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  errorText,
+  type Logger,
+  overloadReporter,
+  Problems,
+  type Random,
+  type Registry,
+  type Timer,
+} from '../../lib/base/index.ts';
 import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
 import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
@@ -37,6 +48,7 @@ import { RouteHints } from './route_hints.ts';
 import { ScrapeDrain } from './scrape_drain.ts';
 import type { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
+import { shedProblems } from './shed_problems.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
 import { TargetRoute } from './target_route.ts';
@@ -53,12 +65,17 @@ export interface ScrapeDeps extends FetchDeps {
   readonly version: string;
   /** Seeds the scrape offsets, so that two clusters do not scrape a target at the same time. */
   readonly clusterName: string;
+  /** Default: no limit. */
+  readonly scrapeMemory?: ScrapeMemory | undefined;
   /** Replaces real connections. */
   readonly createClient?: typeof createHttpClient;
 }
 
 /** Go's zero time, as Prometheus shows it. */
 const neverScraped = '0001-01-01T00:00:00Z';
+
+/** How often the targets that there was no memory for are tried again, and how many. */
+const readmission = { intervalMs: 1_000, targets: 500 };
 
 /** Hash seeds are 32-bit. */
 const textSeedMax = 2 ** 32;
@@ -97,7 +114,9 @@ export class ScrapeManager {
   /** Label texts that many targets share. */
   readonly #texts: TextCache;
   readonly #columns = new ColumnPool();
-  readonly #bodyRoom = new BodyRoom();
+  readonly #admission: ScrapeAdmission;
+  readonly #bodyRoom: BodyRoom;
+  #readmission: Timer | undefined;
   readonly #hints = new RouteHints();
   #jobs = new Map<string, Job>();
   /** Targets that another node has taken over, and that are finishing a scrape. */
@@ -126,6 +145,9 @@ export class ScrapeManager {
     this.#view = view;
     this.#hosted = hosted;
     this.#router = router;
+    this.#admission = new ScrapeAdmission(deps.clock, overloadReporter('scrapes', deps), deps.scrapeMemory);
+    this.#bodyRoom = new BodyRoom(this.#admission.bodyBytesMax);
+    Problems.of(deps.registry).watch(() => [...this.#jobs.values()].flatMap(shedProblems));
     const poolOf = (job: string): ScrapePool | undefined => this.#jobs.get(job)?.assigned.pool;
     this.fetches = new PeerFetches({ ...deps, view, room: this.#bodyRoom, poolOf });
     this.#metrics = createScrapeMetrics(deps.registry);
@@ -134,6 +156,7 @@ export class ScrapeManager {
     this.#texts = new TextCache(deps.random.below(textSeedMax));
     deps.staleness.hasAllTargets = (job, shard) =>
       !view.isSplitting &&
+      !this.#jobs.get(job)?.assigned.refused.size &&
       this.#sync?.shards.includes(shard) === true &&
       (this.#jobs.has(job) ? !this.#sync.incompleteJobs.includes(job) : !deps.staleness.isConfigPartial);
   }
@@ -180,14 +203,15 @@ export class ScrapeManager {
     const { clock, log, createClient = createHttpClient } = this.#deps;
     const client = [config.httpClientConfig, clock, this.#bodyRoom] as const;
     const { pools, poolsFailed, poolReloads, poolReloadsFailed } = this.#metrics;
+    const admission = this.#admission.ofJob(config.jobName);
     (isReload ? poolReloads : pools).inc();
     try {
-      return new ScrapePool(config, await createClient(...client));
+      return new ScrapePool(config, await createClient(...client), admission);
     } catch (error) {
       (isReload ? poolReloadsFailed : poolsFailed).inc();
       if (this.#isConfigured) throw error;
       log.error({ job: config.jobName, err: errorText(error) }, 'Cannot scrape the targets of this job yet');
-      return new ScrapePool(config, createLateClient(createClient, ...client));
+      return new ScrapePool(config, createLateClient(createClient, ...client), admission);
     }
   }
 
@@ -251,6 +275,20 @@ export class ScrapeManager {
   update(update: TargetsUpdate): void {
     const job = this.#jobs.get(update.job);
     if (job !== undefined) this.#reconcile(job, job.assigned.apply(update));
+    this.#readmitLater();
+  }
+
+  #readmitLater(): void {
+    const waiting = (): Job[] => [...this.#jobs.values()].filter(({ assigned }) => assigned.refused.size > 0);
+    if (this.#readmission !== undefined || this.#drain.isDraining || waiting().length === 0) return;
+    this.#readmission = this.#deps.clock.after(readmission.intervalMs, () => {
+      this.#readmission = undefined;
+      for (const job of waiting()) {
+        this.#reconcile(job, job.assigned.admit(readmission.targets));
+        if (job.assigned.refused.size === 0) this.#deps.staleness.review();
+      }
+      this.#readmitLater();
+    });
   }
 
   synced(sync: TargetsSync): void {
@@ -334,12 +372,18 @@ export class ScrapeManager {
     );
   }
 
-  #start({ pool, refusal }: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
+  #start(assigned: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
+    const { pool, refusal } = assigned;
     const { clock, system, staleness } = this.#deps;
     const { config } = pool;
     const { publicLabels } = target;
     const shard = (): number => this.#router.shardOf(publicLabels);
-    const loop = (): ScrapeLoop => (running.loop ??= this.#createLoop(running, isLocal, onNewSeries));
+    assigned.unscraped++;
+    const loop = (): ScrapeLoop => {
+      if (running.loop === undefined) assigned.unscraped--;
+      running.loop ??= this.#createLoop(running, isLocal, onNewSeries);
+      return running.loop;
+    };
     const { lease, describe, onNewSeries } = openTargetWriter(staleness, {
       target,
       config,
@@ -360,6 +404,7 @@ export class ScrapeManager {
       isStopping: () => this.#drain.isDraining,
     };
     const props = targetProps({
+      admission: pool.admission,
       drain: this.#drain,
       isDemoted: isLocal ? undefined : this.#isDemoted,
       intervalMs: target.intervalMs,
@@ -424,6 +469,7 @@ export class ScrapeManager {
       version,
       clusterId: this.#view.clusterId,
       onNewSeries,
+      mayGrow: pool.admission.mayGrow,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,
       columns: this.#columns,
@@ -444,6 +490,7 @@ export class ScrapeManager {
 
   #stopped(job: Job, key: TargetKey, running: RunningTarget): void {
     this.#moved.delete(running);
+    if (running.loop === undefined) job.assigned.unscraped--;
     const { pool } = running;
     const users = (this.#users.get(pool) ?? 1) - 1;
     if (users > 0) this.#users.set(pool, users);

@@ -3,6 +3,7 @@
 import {
   type FailureLog,
   type HttpClient,
+  type JobAdmission,
   populateTarget,
   Relabeler,
   type ScrapeConfig,
@@ -13,12 +14,14 @@ import type { Labels } from '../../lib/model/index.ts';
 export class ScrapePool {
   readonly config: ScrapeConfig;
   readonly client: HttpClient;
+  readonly admission: JobAdmission;
   readonly metricRelabeler: Relabeler;
   /** Opened anew with every configuration. */
   failureLog: FailureLog | undefined;
   readonly #relabeler: Relabeler;
 
-  constructor(config: ScrapeConfig, client: HttpClient) {
+  constructor(config: ScrapeConfig, client: HttpClient, admission: JobAdmission) {
+    this.admission = admission;
     this.config = config;
     this.client = client;
     const scheme = config.metricNameValidationScheme;

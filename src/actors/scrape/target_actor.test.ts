@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import type { ScrapeLoop, ScrapeResult } from '../../collect/scrape/index.ts';
+import {
+  NoRoomError,
+  ScrapeAdmission,
+  type ScrapeLoop,
+  type ScrapeResult,
+} from '../../collect/scrape/index.ts';
 import { delay } from '../../lib/base/index.ts';
 import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
-import { BehaviorTestKit, testWorld } from '../../lib/runtime/testing/index.ts';
+import { BehaviorTestKit, testWorld, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import { emptyOutcome } from '../../storage/ingest/index.ts';
 import { SampleVerdict } from '../../storage/tsdb/index.ts';
@@ -19,13 +24,14 @@ function depsOf(
   const released: WriteBatch[] = [];
   const loop = {
     target: { intervalMs, url: 'http://t/' },
-    scrape,
+    scrape: async (timestampMs: number) => Object.assign({ bodyBytes: 0 }, await scrape(timestampMs)),
     release: (batch: WriteBatch) => released.push(batch),
     noteRefused: () => undefined,
   };
   return {
     intervalMs,
     loop: () => loop as unknown as ScrapeLoop,
+    admission: new ScrapeAdmission(new VirtualClock()).ofJob('job'),
     offsetMs: 1_000,
     status: { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 },
     refusal: '',
@@ -211,4 +217,31 @@ test('only refused samples that the target exposed are counted, not injected zer
   const outcome = { verdicts, exemplarsOutOfOrder: 3 };
   const refused = refusedSamples({ exposedSamples: 6, zeros: [1] }, outcome);
   assert.deepEqual(refused, { outOfOrder: 1, duplicates: 1, outOfBounds: 2, exemplarsOutOfOrder: 3 });
+});
+
+test('a scrape without memory waits, is shown as skipped and not as down, and runs once there is room', async () => {
+  const { scheduler, system } = testWorld();
+  const memory = { bodies: { size: 1e7, bodyBytesMax: 1e7 }, use: { limitBytes: 1e8, share: 0 } };
+  const admission = new ScrapeAdmission(scheduler.clock, undefined, memory);
+  const { signal } = new AbortController();
+  const other = await admission.ofJob('other').enter(6e6, signal);
+  let requests = 0;
+  const scrape = async () => {
+    if (++requests === 1) throw new NoRoomError(6e6);
+    return {
+      batch: new WriteBatchBuilder().finish(),
+      counts: {},
+      health: 'up',
+      lastError: '',
+    } as ScrapeResult;
+  };
+  const deps = depsOf(scrape, { admission: admission.ofJob('job') });
+  system.spawn(targetProps(deps), 'target');
+  await scheduler.runFor(intervalMs * 3);
+  const seen = () => [requests, deps.stored.length, deps.status.health, deps.status.lastError];
+  assert.deepEqual(seen(), [1, 0, 'unknown', 'scrape skipped: the node is overloaded']);
+  other.leave();
+  await scheduler.runFor(1);
+  assert.deepEqual(seen(), [2, 1, 'up', '']);
+  assert.ok(!(admission.ofJob('other').enter(6e6, signal) instanceof Promise), 'the memory is free again');
 });

@@ -5,13 +5,17 @@
  */
 
 import {
+  type JobAdmission,
+  NoRoomError,
   nextScrapeMs,
   type RefusedSamples,
+  ScrapeError,
   type ScrapeLoop,
   type ScrapeResult,
+  type ScrapeTicket,
   scrapeTimestampMs,
 } from '../../collect/scrape/index.ts';
-import { assert, errorText } from '../../lib/base/index.ts';
+import { assert, errorText, OverloadError } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, Behavior } from '../../lib/runtime/index.ts';
 import { type IngestOutcome, shortSamplesMax } from '../../storage/ingest/index.ts';
@@ -19,6 +23,9 @@ import { SampleVerdict } from '../../storage/tsdb/index.ts';
 
 export type TargetMessage =
   | { readonly type: 'scrape'; readonly scheduledMs: number }
+  | { readonly type: 'admitted'; readonly scheduledMs: number }
+  /** Passes through the job's run queue, whose delay admission follows. */
+  | { readonly type: 'sent' }
   | { readonly type: 'scraped'; readonly result: ScrapeResult }
   | { readonly type: 'failed'; readonly error: unknown }
   /** Another node scrapes the target from now on. */
@@ -32,6 +39,8 @@ export interface TargetStatus {
   lastError: string;
   lastScrapeMs: number;
   lastDurationMs: number;
+  /** The last scrape was skipped, or its new series were refused. `lastError` says why. */
+  isShed?: boolean;
   /** A request to the target is in flight. */
   isScraping?: boolean;
 }
@@ -40,6 +49,7 @@ export interface TargetDeps {
   readonly intervalMs: number;
   /** First called for the first scrape. */
   readonly loop: () => ScrapeLoop;
+  readonly admission: JobAdmission;
   readonly offsetMs: number;
   /**
    * When this node took over the target. A busy worker starts the actor later, and must not skip a scrape
@@ -73,6 +83,12 @@ interface TargetLife {
 const unstoredSamplesMax = 1 << 18;
 const unstoredScrapesMax = 3;
 
+/** What a scrape holds until it is stored. New series are copied on their way, but a large batch goes in pieces. */
+const [batchBytes, sampleBytes] = [8_192, 24];
+const copiedBytesMax = 32 * 2 ** 20;
+
+const sent = (): TargetMessage => ({ type: 'sent' });
+
 const refusals: ReadonlySet<number | undefined> = new Set([
   ...[SampleVerdict.outOfOrder, SampleVerdict.conflict, SampleVerdict.limited],
   ...[SampleVerdict.tooOld, SampleVerdict.tooFarInFuture],
@@ -89,6 +105,10 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #limitError = '';
   /** A scheduled scrape that waits for the end of the previous one, as in Prometheus. */
   #deferredMs: number | undefined;
+  #isQueued = false;
+  /** The memory of the admitted scrape, until its batch is passed on. */
+  #ticket: ScrapeTicket | undefined;
+  #bodyBytes = 0;
 
   constructor(deps: TargetDeps, life: TargetLife) {
     this.#deps = deps;
@@ -102,15 +122,27 @@ class TargetBehavior implements Behavior<TargetMessage> {
     this.#life.sinceMs = undefined;
   }
 
+  stopped(): void {
+    this.#ticket?.leave();
+  }
+
   receive(message: TargetMessage, context: ActorContext<TargetMessage>): void {
     switch (message.type) {
       case 'scrape':
         if (this.#deps.drain?.isDraining !== true) this.#schedule(context, message.scheduledMs);
-        if (this.#deps.status.isScraping) this.#deferredMs = message.scheduledMs;
+        if (this.#isQueued) this.#skip('the node is overloaded');
+        else if (this.#deps.status.isScraping) this.#deferredMs = message.scheduledMs;
         else this.#scrape(message.scheduledMs, context);
         break;
+      case 'admitted':
+        this.#isQueued = false;
+        this.#send(message.scheduledMs, context);
+        break;
+      case 'sent':
+        this.#ticket?.sent();
+        break;
       case 'catchUp':
-        if (this.#deps.status.isScraping || this.#deps.status.lastScrapeMs > 0) break;
+        if (this.#isQueued || this.#deps.status.isScraping || this.#deps.status.lastScrapeMs > 0) break;
         this.#scrape(Math.round(context.clock.nowMs()), context);
         break;
       case 'scraped':
@@ -123,7 +155,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
         if (!this.#deps.status.isScraping) context.stopSelf();
         break;
       case 'failed':
-        throw message.error;
+        this.#failed(message.error, context);
     }
   }
 
@@ -143,10 +175,61 @@ class TargetBehavior implements Behavior<TargetMessage> {
     context.startTimer('scrape', Math.max(0, scheduledMs - nowMs), { type: 'scrape', scheduledMs });
   }
 
+  get #isOver(): boolean {
+    const { drain, isDemoted } = this.#deps;
+    return drain?.isDraining === true || this.#life.hasMoved || isDemoted?.() === true;
+  }
+
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
-    const { loop, intervalMs, refusal, timestampToleranceMs, drain } = this.#deps;
-    if (drain?.isDraining === true || this.#life.hasMoved || this.#deps.isDemoted?.()) return;
-    if (this.#unstoredSamples > unstoredSamplesMax && this.#unstoredScrapes > unstoredScrapesMax) return;
+    if (this.#isOver) return;
+    if (this.#unstoredSamples > unstoredSamplesMax && this.#unstoredScrapes > unstoredScrapesMax) {
+      this.#skip('its earlier scrapes are not stored yet');
+      return;
+    }
+    const { signal } = context;
+    const admitted = this.#deps.admission.enter(this.#bodyBytes, signal);
+    if (admitted instanceof Promise) {
+      this.#isQueued = true;
+      const keep = (ticket: ScrapeTicket): void => {
+        this.#ticket = ticket;
+        if (signal.aborted) ticket.leave();
+      };
+      context.pipe(
+        admitted.then(keep),
+        () => ({ type: 'admitted', scheduledMs }),
+        (error) => ({ type: 'failed', error }),
+      );
+    } else {
+      this.#ticket = admitted;
+      this.#send(scheduledMs, context);
+    }
+  }
+
+  /** Stores nothing and leaves the target's health as it is, since the target has not failed. */
+  #skip(reason: string): void {
+    this.#deps.status.isShed = true;
+    this.#deps.status.lastError = `scrape skipped: ${reason}`;
+    this.#deps.admission.refused(this.#bodyBytes);
+  }
+
+  #failed(error: unknown, context: ActorContext<TargetMessage>): void {
+    this.#ticket?.leave();
+    if (!(error instanceof OverloadError || error instanceof ScrapeError)) throw error;
+    this.#isQueued = false;
+    this.#deps.status.isScraping = false;
+    if (error instanceof NoRoomError && error.bodyBytes > this.#bodyBytes) {
+      this.#bodyBytes = error.bodyBytes;
+      this.#deferredMs ??= Math.round(context.clock.nowMs());
+    } else this.#skip(error instanceof ScrapeError ? error.message : 'the node is overloaded');
+    this.#afterScrape(context);
+  }
+
+  #send(scheduledMs: number, context: ActorContext<TargetMessage>): void {
+    const { loop, intervalMs, refusal, timestampToleranceMs } = this.#deps;
+    if (this.#isOver) {
+      this.#ticket?.leave();
+      return;
+    }
     const nowMs = context.clock.nowMs();
     const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
     if (refusal !== '') {
@@ -155,8 +238,9 @@ class TargetBehavior implements Behavior<TargetMessage> {
     }
     assert(!this.#deps.status.isScraping, 'scrape invariant violated: a target has one scrape at a time');
     this.#deps.status.isScraping = true;
+    context.pipe(Promise.resolve(), sent, sent);
     context.pipe(
-      loop().scrape(timestampMs, context.signal),
+      loop().scrape(timestampMs, context.signal, this.#ticket),
       (result) => ({ type: 'scraped', result }),
       (error) => ({ type: 'failed', error }),
     );
@@ -173,9 +257,11 @@ class TargetBehavior implements Behavior<TargetMessage> {
     this.#deps.status.isScraping = false;
     const { status } = this.#deps;
     status.health = result.health;
+    status.isShed = Boolean(result.growth?.refused);
     status.lastError = result.lastError || this.#limitError;
     status.lastScrapeMs = result.timestampMs;
     status.lastDurationMs = result.durationMs;
+    this.#bodyBytes = Math.max(0, result.bodyBytes);
     this.#store(result, context);
   }
 
@@ -183,7 +269,14 @@ class TargetBehavior implements Behavior<TargetMessage> {
     const { loop, ingest, onStored } = this.#deps;
     const { batch } = result;
     const target = loop().target.url;
+    const ticket = this.#ticket;
+    this.#ticket = undefined;
+    ticket?.sent();
+    ticket?.resize(
+      batchBytes + batch.refs.length * sampleBytes + Math.min(result.growth?.bytes ?? 0, copiedBytesMax),
+    );
     const count = (sign: 1 | -1): void => {
+      if (sign < 0) ticket?.leave();
       this.#unstoredSamples += sign * batch.refs.length;
       this.#unstoredScrapes += sign;
     };
@@ -213,7 +306,10 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #noteRefused(result: ScrapeResult, outcome: IngestOutcome, context: ActorContext<TargetMessage>): void {
     const { loop, status } = this.#deps;
     this.#limitError =
-      outcome.limited > 0 ? `${outcome.firstError} (${outcome.limited} samples were refused)` : '';
+      outcome.limited > 0
+        ? `${outcome.firstError} (${outcome.limited} samples were refused)`
+        : uncachedText(result);
+    if (result.growth?.refused) this.#deps.admission.refused(result.bodyBytes);
     if (status.health === 'up') status.lastError = this.#limitError;
     const refused = refusedSamples(result, outcome);
     loop().noteRefused(refused);
@@ -236,6 +332,11 @@ class TargetBehavior implements Behavior<TargetMessage> {
       'Error on ingesting samples that are too old or are too far into the future',
     );
   }
+}
+
+function uncachedText({ growth }: ScrapeResult): string {
+  if (!growth?.refused) return '';
+  return `new series refused because the node is close to its memory limit: ${growth.refused} series, the first of metric ${JSON.stringify(growth.metric)}. Drop the metric or shorten its labels, or add memory or nodes`;
 }
 
 /** Resolves with the outcome of the scrape's own batch. */
@@ -275,6 +376,7 @@ export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
   const life: TargetLife = { hasMoved: false, sinceMs: deps.sinceMs };
   return {
     kind: 'target',
+    group: deps.admission.job,
     create: () => new TargetBehavior(deps, life),
     supervision: { restartsMax: 1_000 },
   };

@@ -101,3 +101,6 @@ export type WorkerMessage =
   | { readonly type: 'clock'; readonly clusterOriginMs: number | undefined; readonly confirmedUpToMs: number }
   /** `nodeBytes` is the size of all stores of the node. */
   | { readonly type: 'retention'; readonly uneven: readonly UnevenRetention[]; readonly nodeBytes: number };
+
+/** Responds once the worker has applied the targets that were sent before. */
+export const pageTakenCall: LocalCall<void, void> = localCall('targetPageTaken');

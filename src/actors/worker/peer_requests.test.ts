@@ -85,7 +85,7 @@ test('the parts of a write for one node are one request, and each has its own ou
     );
     const part = { epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true };
     const outcomes = [1, 2, 4].map((shard) =>
-      peers.append('a', { ...part, shard, batch: Uint8Array.of(shard, 7) }).then(
+      peers.append('a', { ...part, shard, batch: Uint8Array.of(shard, 7) }, 5_000).then(
         ({ appended, verdicts }) => `${appended} ${verdicts}`,
         ({ code }) => code,
       ),

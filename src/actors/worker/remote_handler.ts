@@ -40,7 +40,7 @@ interface Deps extends ReadDeps, Pick<ReadParts, 'calls' | 'whenServing'> {
 export function handleRemoteCalls(deps: Deps): void {
   const { calls, whenServing } = deps;
   const metrics = createRemoteWriteMetrics(deps.registry);
-  const writes = new RemoteWrites(deps.router, metrics, deps.memoryBytes);
+  const writes = new RemoteWrites(deps.router, metrics, deps.memoryBytes, deps.clock);
   const reads = new RemoteReads(deps);
   calls.handle(writeCall, (request) => writes.write(request));
   calls.handle(otlpCall, (request) => writes.writeOtlp(request, deps.log));

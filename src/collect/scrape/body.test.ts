@@ -9,9 +9,13 @@ const encodings = { gzip: gzipSync, zstd: zstdCompressSync };
 async function read(
   sent: Uint8Array,
   room: BodyRoom,
-  { bytesMax = 0, ...changes }: Partial<BodyOptions> & { bytesMax?: number } = {},
+  {
+    bytesMax = 0,
+    grow = () => true,
+    ...changes
+  }: Partial<BodyOptions> & { bytesMax?: number; grow?: (bytes: number) => boolean } = {},
 ): Promise<Body> {
-  const received = new ReceivedBody(room.received, bytesMax);
+  const received = new ReceivedBody(room, bytesMax, { grow });
   try {
     for (let at = 0; at < sent.length; at += 64 * 1024) {
       // A copy: the body may do with a chunk what it likes.
@@ -35,21 +39,21 @@ test('bodies come out as they were sent, whatever was expected of their size', a
         const body = await read(compressed, room, { encoding, bytesExpected });
         assert.ok(sent.equals(body.bytes), `${encoding} ${bytes}, ${bytesExpected} expected`);
         body.release();
-        assert.deepEqual([room.received.bytes, room.unpacking.size], [0, 0]);
+        assert.equal(room.unpacking.size, 0);
       }
     }
   }
 });
 
-test('the total size of received bodies is bounded, and parsing frees the budget', async () => {
-  const room = new BodyRoom(3 * megabyte);
-  const half = Buffer.alloc(2 * megabyte);
-  const first = await read(half, room);
-  await assert.rejects(read(half, room), { code: 'body_room' });
-  first.release();
-  const second = await read(half, room);
-  second.release();
-  assert.equal(room.received.bytes, 0);
+test('a body that outgrows its memory says how much it needs, unless it can never fit', async () => {
+  const [room, large] = [new BodyRoom(3 * megabyte), Buffer.alloc(3 * megabyte)];
+  await assert.rejects(read(large, room, { grow: (bytes) => bytes < megabyte }), {
+    code: 'body_room',
+    bodyBytes: 2 * megabyte,
+  });
+  const never = { code: 'body_room', message: /exceeds 3145728 bytes/ };
+  await assert.rejects(read(large, room), never);
+  await assert.rejects(read(gzipSync(large), room, { encoding: 'gzip' }), never);
 });
 
 test('large bodies are decompressed one at a time, and a waiting one can be cancelled', async () => {
@@ -69,11 +73,11 @@ test('large bodies are decompressed one at a time, and a waiting one can be canc
   second.release();
   const limited = read(large, room, { encoding: 'gzip', bytesMax: 5 * megabyte });
   await assert.rejects(limited, { code: 'body_size_limit' });
-  assert.deepEqual([room.received.bytes, room.unpacking.size], [0, 0]);
+  assert.equal(room.unpacking.size, 0);
 });
 
 test('a body without a length gets one buffer of about its last size, and may outgrow it', () => {
-  const received = new ReceivedBody(new BodyRoom().received, 0);
+  const received = new ReceivedBody(new BodyRoom(), 0);
   received.announce('', 8000);
   const buffers = Array.from({ length: 12 }, (_, i) => {
     received.take(new Uint8Array(1000).fill(i));

@@ -1,10 +1,7 @@
-/**
- * Receives and decompresses a target's response. All targets of a thread share one `BodyRoom`, which bounds the total
- * size of their bodies, compressed or not.
- */
+/** Receives and decompresses a target's response, within the memory that its scrape was admitted with. */
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
-import { ByteBudget, Gate, noteStreamed } from '../../lib/base/index.ts';
+import { Gate, noteStreamed, type Ticket } from '../../lib/base/index.ts';
 import type { TakeChunk } from '../../lib/http/index.ts';
 import { ScrapeError } from './errors.ts';
 import { Gunzip } from './gunzip.ts';
@@ -23,8 +20,8 @@ const likelyGrowth = 1.25;
 
 /** Shared by all scrapes of a thread. */
 export class BodyRoom {
-  /** Limits received bytes, compressed or not, until they are parsed or decompressed. */
-  readonly received: ByteBudget;
+  /** A larger body can never fit into the node's memory. */
+  readonly bytesMax: number;
   /** Large bodies are decompressed and parsed one at a time. The queue is bounded by the number of targets. */
   readonly unpacking: Gate = new Gate({
     max: 1,
@@ -35,8 +32,19 @@ export class BodyRoom {
   /** For small, plain gzip bodies, which most are. */
   readonly gunzip: Gunzip = new Gunzip();
 
-  constructor(receivedBytesMax: number = bodyBytesMax) {
-    this.received = new ByteBudget(receivedBytesMax);
+  constructor(bytesMax: number = Number.POSITIVE_INFINITY) {
+    this.bytesMax = bytesMax;
+  }
+}
+
+/** The body has outgrown its memory while other scrapes hold the rest. */
+export class NoRoomError extends ScrapeError {
+  /** What to wait for before the next attempt. */
+  readonly bodyBytes: number;
+
+  constructor(bodyBytes: number) {
+    super('body_room', 'the node has no memory left for the response');
+    this.bodyBytes = bodyBytes;
   }
 }
 
@@ -45,7 +53,7 @@ const nothing = new Uint8Array(0);
 export interface Body {
   readonly bytes: Uint8Array;
   /**
-   * Frees the body's memory and budget; it must not be read afterwards. Left to the garbage collector, bodies would
+   * Frees the body's memory; it must not be read afterwards. Left to the garbage collector, bodies would
    * cause repeated full collections.
    */
   readonly release: () => void;
@@ -80,7 +88,7 @@ export async function unpackBody(
     }
     return unpackAtOnce(compressed) ?? (await unpackInTurn(compressed, signal, unpacking));
   } catch (cause) {
-    if (cause instanceof RangeError) throw bodySizeError();
+    if (cause instanceof RangeError) throw received.sizeError();
     throw cause;
   } finally {
     received.release();
@@ -92,7 +100,8 @@ export async function unpackBody(
  * whereas copying a large body would block the thread.
  */
 export class ReceivedBody {
-  readonly #budget: ByteBudget;
+  readonly #ticket: Pick<Ticket, 'grow'> | undefined;
+  readonly #roomBytes: number;
   /** The limit on the uncompressed size. */
   readonly limit: number;
   #memory: Uint8Array = nothing;
@@ -102,11 +111,21 @@ export class ReceivedBody {
   #lastChunk: Uint8Array = nothing;
   length = 0;
   #announced = 0;
+  #contentLength = 0;
 
   /** `bytesMax`: bound on the uncompressed body; 0: only the absolute one. */
-  constructor(budget: ByteBudget, bytesMax: number) {
-    this.#budget = budget;
-    this.limit = bytesMax > 0 ? Math.min(bytesMax, bodyBytesMax) : bodyBytesMax;
+  constructor(room: BodyRoom, bytesMax: number, ticket?: Pick<Ticket, 'grow'>) {
+    this.#ticket = ticket;
+    this.#roomBytes = room.bytesMax;
+    this.limit = Math.min(bytesMax > 0 ? bytesMax : bodyBytesMax, bodyBytesMax, room.bytesMax);
+  }
+
+  sizeError(): ScrapeError {
+    if (this.limit < this.#roomBytes) return new ScrapeError('body_size_limit', 'body size limit exceeded');
+    return new ScrapeError(
+      'body_room',
+      `the response exceeds ${this.limit} bytes, a quarter of the node's memory limit`,
+    );
   }
 
   get bytes(): Uint8Array {
@@ -115,18 +134,17 @@ export class ReceivedBody {
 
   /** `contentLength`: the header of that name. Without it, `bytesExpected` sizes the buffer. Both may be wrong. */
   announce(contentLength: string, bytesExpected: number): void {
-    const bytes = Number(contentLength) || Math.ceil(bytesExpected * likelyGrowth);
+    this.#contentLength = Math.min(Number(contentLength) || 0, this.limit);
+    const bytes = this.#contentLength || Math.ceil(bytesExpected * likelyGrowth);
     this.#announced = bytes < this.limit ? bytes : 0;
   }
 
-  /** Throws ScrapeError `body_size_limit`, or `body_room` when other targets have used up the shared budget. */
+  /** Throws ScrapeError `body_size_limit`, or `body_room` when the memory does not suffice. */
   readonly take: TakeChunk = (chunk) => {
-    if (this.length + chunk.length >= this.limit) throw bodySizeError();
-    if (!this.#budget.take(chunk.length)) {
-      const message = 'concurrent scrape bodies exceed the memory limit of the worker; set body_size_limit';
-      throw new ScrapeError('body_room', message);
-    }
     const end = this.length + chunk.length;
+    if (end >= this.limit) throw this.sizeError();
+    if (this.#ticket?.grow(Math.max(end, this.#contentLength)) === false)
+      throw new NoRoomError(this.#contentLength || 2 * end);
     if (this.length === 0) this.#memory = chunk;
     else {
       if (!this.#isOwn || end > this.#memory.length)
@@ -150,7 +168,6 @@ export class ReceivedBody {
   }
 
   release(): void {
-    this.#budget.giveBack(this.length);
     if (this.#isOwn) detach(this.#memory);
     detach(this.#lastChunk);
     this.#memory = nothing;
@@ -240,5 +257,3 @@ function detach({ buffer }: Uint8Array): void {
   const { byteLength } = buffer;
   if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength !== Buffer.poolSize) buffer.transfer(0);
 }
-
-const bodySizeError = (): ScrapeError => new ScrapeError('body_size_limit', 'body size limit exceeded');

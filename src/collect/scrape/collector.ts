@@ -7,6 +7,7 @@ import {
   exemplarLabels,
   FloatHistogram,
   type Labels,
+  metricNameLabel,
   setNormalNaN,
   setStaleNaN,
   type TextCache,
@@ -34,6 +35,19 @@ const startTimeAgeMsMax = 60 * 60_000;
 /** OpenMetrics timestamps are floats, so they can lie below the range of exact integers. */
 const timestampMsMin = Number.MIN_SAFE_INTEGER;
 
+/** What the cache keeps of a series besides its text, which it keeps twice. */
+const entryBytes = 64;
+/** The entry of a series that there is no memory for. */
+const uncached = -1;
+
+/** How a scrape has changed the target's series cache. */
+export interface CacheGrowth {
+  bytes: number;
+  /** The new series that there was no memory for, those that relabeling drops apart, and the metric of the first. */
+  refused: number;
+  metric: string;
+}
+
 export interface ScrapeCounts {
   /** Samples in the exposition. */
   scraped: number;
@@ -57,6 +71,10 @@ export interface UnconfirmedSample {
 
 export class ScrapeCollector implements ExpositionSink {
   readonly counts: ScrapeCounts = { scraped: 0, kept: 0, seriesAdded: 0, duplicates: 0, outOfBounds: 0 };
+  readonly growth: CacheGrowth = { bytes: 0, refused: 0, metric: '' };
+  /** False once a series was left out of the cache. */
+  isCached = true;
+  readonly #mayGrow: ((bytes: number) => boolean) | undefined;
   readonly #cache: SeriesCache;
   readonly #config: ScrapeConfig;
   readonly #labeler: SampleLabeler;
@@ -90,10 +108,12 @@ export class ScrapeCollector implements ExpositionSink {
     metadata: MetadataStore;
     texts: TextCache;
     onNewSeries: ((labels: Labels) => void) | undefined;
+    mayGrow?: ((bytes: number) => boolean) | undefined;
     timestampMs: number;
     nowMs: number;
     sampleAgeMsMax: number;
   }) {
+    this.#mayGrow = deps.mayGrow;
     this.#cache = deps.cache;
     this.#config = deps.config;
     this.#labeler = deps.labeler;
@@ -121,7 +141,9 @@ export class ScrapeCollector implements ExpositionSink {
 
   /** Whether the target exposed a sample of each series that it exposed before, and nothing else. */
   get isRepeated(): boolean {
-    return this.#batches.isRepeated && !this.#hasStale && this.exposedSamples === this.counts.kept;
+    return (
+      this.isCached && this.#batches.isRepeated && !this.#hasStale && this.exposedSamples === this.counts.kept
+    );
   }
 
   get isOverSampleLimit(): boolean {
@@ -160,12 +182,23 @@ export class ScrapeCollector implements ExpositionSink {
 
   define(body: Uint8Array, start: number, end: number, pairs: readonly string[]): number {
     try {
-      return this.#cache.add(body, start, end, this.#labeler.resolve(pairs));
+      const labels = this.#labeler.resolve(pairs);
+      return this.#hasRoomFor(labels, entryBytes + 2 * (end - start))
+        ? this.#cache.add(body, start, end, labels)
+        : uncached;
     } catch (error) {
       // The sample whose labels fail the scrape still counts as scraped.
       this.counts.scraped++;
       throw error;
     }
+  }
+
+  #hasRoomFor(labels: Labels | undefined, bytes: number): boolean {
+    this.isCached &&= this.#mayGrow?.(bytes) !== false;
+    if (this.isCached) this.growth.bytes += bytes;
+    else if (labels !== undefined && this.growth.refused++ === 0)
+      this.growth.metric = labels.get(metricNameLabel);
+    return this.isCached;
   }
 
   text(body: Uint8Array, start: number, end: number): string | undefined {
@@ -175,6 +208,7 @@ export class ScrapeCollector implements ExpositionSink {
   sample(entry: number, numbers: Float64Array): void {
     this.counts.scraped++;
     this.#lastPlace = -1;
+    if (entry === uncached) return;
     const standing = this.#cache.touch(entry);
     const series = this.#cache.seriesOf(entry);
     if (series < 0) return;
@@ -216,6 +250,7 @@ export class ScrapeCollector implements ExpositionSink {
   histogram(entry: number, source: HistogramSource, numbers: Float64Array): void {
     this.counts.scraped++;
     this.#lastPlace = -1;
+    if (entry === uncached) return;
     const standing = this.#cache.touch(entry);
     const series = this.#cache.seriesOf(entry);
     const { nativeHistogramBucketLimit, nativeHistogramMinBucketFactor } = this.#config;

@@ -98,18 +98,24 @@ test('a server that is too slow, in its headers or its body, meets the deadline'
     if (request.url === '/body') response.writeHead(200, plain).write('a 1\n');
   });
   const room = new BodyRoom();
+  let receivedBytes = 0;
+  const grow = (bytes: number) => {
+    receivedBytes = bytes;
+    return true;
+  };
+  const ticket = { grow, resize: grow, leave: () => undefined };
   for (const metricsPath of ['/headers', '/body']) {
     // On a busy machine, the headers may take longer than the timeout. It is held until the body has begun.
     const after: Clock['after'] = (delayMs, run) => {
       assert.equal(delayMs, 100);
       const timer = setInterval(() => {
-        if (metricsPath === '/headers' || room.received.bytes > 0) run();
+        if (metricsPath === '/headers' || receivedBytes > 0) run();
       }, delayMs);
       return { cancel: () => clearInterval(timer) };
     };
     const client = await createHttpClient(httpDefaults, { ...systemClock, after }, room);
     await using loop = await loopOver(address, scrapeConfig({ metricsPath, scrapeTimeoutMs: 100 }), {
-      client,
+      client: { ...client, get: (get) => client.get({ ...get, ticket }) },
     });
     const { lastError } = await loop.scrape(1000);
     const begun = metricsPath === '/body' ? '' : `Get "http://${address}${metricsPath}": `;

@@ -2,7 +2,7 @@
  * GET with everything a job's HTTP section asks for: authentication, TLS, proxy, custom headers, redirects,
  * a deadline over the whole exchange, and bounds on what is read, before and after decompression.
  */
-import { type Clock, errorText, type Timer } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Ticket, type Timer } from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import {
   type HttpConnections,
@@ -31,6 +31,8 @@ export interface HttpGet {
   readonly bodyBytesMax: number;
   /** About how large the uncompressed body will be, when that is known. */
   readonly bodyBytesExpected?: number;
+  /** The memory that the scrape was admitted with. */
+  readonly ticket?: Ticket | undefined;
   readonly signal?: AbortSignal;
   readonly onConnect?: OutgoingRequest['onConnect'];
   /** The body is for another node, which decompresses it with `unpackFetched`. */
@@ -164,7 +166,7 @@ async function fetchBody(
 ): Promise<HttpResponse> {
   const { url, headers, bodyBytesMax, bodyBytesExpected = 0, onConnect } = get;
   const { signal } = deadline;
-  const received = new ReceivedBody(room.received, bodyBytesMax);
+  const received = new ReceivedBody(room, bodyBytesMax, get.ticket);
   const receive = ({ status, headers: told }: Reply): TakeChunk | undefined => {
     deadline.isAnswered = true;
     const isCompressed = told['content-encoding'] !== undefined;
@@ -195,10 +197,10 @@ async function fetchBody(
 /** Takes a response that another node has fetched, under the same limits as one of this node. Rejects with a ScrapeError. */
 export async function unpackFetched(
   { contentType, encoding = '', body }: HttpResponse,
-  { bodyBytesMax, bodyBytesExpected = 0, signal }: HttpGet & { readonly signal: AbortSignal },
+  { bodyBytesMax, bodyBytesExpected = 0, ticket, signal }: HttpGet & { readonly signal: AbortSignal },
   room: BodyRoom,
 ): Promise<HttpResponse> {
-  const received = new ReceivedBody(room.received, bodyBytesMax);
+  const received = new ReceivedBody(room, bodyBytesMax, ticket);
   try {
     // A release frees the whole buffer, which a small body shares with the rest of its packet.
     received.take(new Uint8Array(body));

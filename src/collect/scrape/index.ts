@@ -1,4 +1,5 @@
-export { BodyRoom } from './body.ts';
+export { type JobAdmission, ScrapeAdmission, type ScrapeMemory, type ScrapeTicket } from './admission.ts';
+export { BodyRoom, NoRoomError } from './body.ts';
 export type { ScrapeCounts } from './collector.ts';
 export { ExpositionError, isUnanswered, ScrapeError, type ScrapeErrorCode } from './errors.ts';
 export { formatOpenMetricsFloat } from './exposition/number.ts';

@@ -11,6 +11,7 @@ import {
   type Observations,
   Pace,
   systemRandom,
+  type Ticket,
 } from '../../lib/base/index.ts';
 import type { Relabeler } from '../../lib/config/index.ts';
 import {
@@ -21,7 +22,7 @@ import {
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import { ScrapeBatches } from './batches.ts';
-import { ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
+import { type CacheGrowth, ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
 import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
@@ -60,6 +61,8 @@ export interface ScrapeLoopDeps {
   readonly columns?: ColumnPool;
   /** Called when a series to which staleness applies is exposed for the first time, or again. */
   readonly onNewSeries?: ((labels: Labels) => void) | undefined;
+  /** Whether the series cache may take so many more bytes. */
+  readonly mayGrow?: (bytes: number) => boolean;
   /** Called for each failed request. */
   readonly logFailure?: (target: string, message: string) => void;
   /** How much older than the scrape a sample may be for the store to accept it. A reload can change that. */
@@ -100,6 +103,7 @@ export interface ScrapeResult {
   readonly timestampMs: number;
   readonly durationMs: number;
   readonly counts: Readonly<ScrapeCounts>;
+  readonly growth?: Readonly<CacheGrowth>;
   /** Uncompressed; 0 when nothing was read, -1 when body_size_limit was exceeded. */
   readonly bodyBytes: number;
   /** How many of the batch's first samples the target exposed. */
@@ -168,21 +172,26 @@ export class ScrapeLoop {
 
   /**
    * Scrapes once and stamps the samples with `timestampMs` (the scheduled time). A failing target gives a result with
-   * health `down`; an abort rejects with the signal's reason. Calls must not overlap.
+   * health `down`; an abort rejects with the signal's reason, and a lack of memory with ScrapeError `body_room`.
+   * Calls must not overlap.
    */
-  async scrape(timestampMs: number, signal?: AbortSignal): Promise<ScrapeResult> {
+  async scrape(timestampMs: number, signal?: AbortSignal, ticket?: Ticket): Promise<ScrapeResult> {
     assert(!this.#isScraping, 'one scrape of a target at a time');
     this.#isScraping = true;
     const startedAtMs = this.#deps.clock.monotonicMs();
     this.#observeInterval(startedAtMs);
     try {
-      const response = await this.#get(signal);
+      const response = await this.#get(signal, ticket);
       if (!(response instanceof ScrapeError)) {
         try {
           return await this.#take(response, timestampMs, startedAtMs, signal);
         } finally {
           response.release?.();
         }
+      }
+      if (response.code === 'body_room') {
+        this.#deps.metrics.scrapes.inc({ result: response.code });
+        throw response;
       }
       const bodyBytes = response.code === 'body_size_limit' ? -1 : 0;
       this.#deps.logFailure?.(this.target.url, response.message);
@@ -192,7 +201,10 @@ export class ScrapeLoop {
     }
   }
 
-  async #get(signal: AbortSignal | undefined): Promise<HttpResponse | ScrapeError> {
+  async #get(
+    signal: AbortSignal | undefined,
+    ticket: Ticket | undefined,
+  ): Promise<HttpResponse | ScrapeError> {
     try {
       return await this.#deps.client.get({
         url: this.target.url,
@@ -201,6 +213,7 @@ export class ScrapeLoop {
         timeoutMs: this.target.timeoutMs,
         bodyBytesMax: this.#deps.config.bodySizeLimitBytes,
         bodyBytesExpected: this.#lastBodyBytes,
+        ticket,
         ...(signal === undefined ? {} : { signal }),
       });
     } catch (error) {
@@ -303,6 +316,7 @@ export class ScrapeLoop {
       this.#customBuckets?.end();
     } finally {
       this.#countExceeded(collector);
+      if (!collector.isCached) this.#customBuckets?.forget();
     }
     if (collector.isOverSampleLimit) throw new ScrapeError('sample_limit', 'sample limit exceeded');
     if (collector.isOverBucketLimit) {
@@ -359,6 +373,7 @@ export class ScrapeLoop {
       timestampMs,
       durationMs,
       counts,
+      growth: collector.growth,
       bodyBytes,
       exposedSamples: collector.exposedSamples,
       zeros: collector.zeros,
@@ -393,6 +408,7 @@ export class ScrapeLoop {
       labeler: this.#labeler,
       metadata: this.metadata,
       texts: this.#texts,
+      mayGrow: this.#deps.mayGrow,
       onNewSeries: this.#deps.onNewSeries,
       timestampMs,
       nowMs: this.#deps.clock.nowMs(),

@@ -1,5 +1,5 @@
 /** Reads a writer's series and stores the markers, a few writers at a time, and retries while shards are unavailable. */
-import { type Clock, errorText, Gate, type Logger, pause } from '../../lib/base/index.ts';
+import { type Clock, DelayWindow, Entrance, errorText, type Logger, pause } from '../../lib/base/index.ts';
 import type { SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
 import type { Search, SeriesRequest } from './ended_series.ts';
 import type { Writer } from './writer.ts';
@@ -19,21 +19,19 @@ export interface MarkerDeps {
 
 type Find = (search: Search) => Promise<WriteBatch | undefined>;
 
-const runningMax = 8;
+/** In writers. Markers are less urgent than the work that a busy worker has. */
+const window = { targetMs: 100, min: 2, max: 8 };
 const retryPausesMs = [2_000, 10_000, 45_000];
 
 export class MarkerJobs {
   readonly #deps: MarkerDeps;
   readonly #isRuleResult: Search['isRuleResult'];
   /** The number of writers bounds the queue. */
-  readonly #gate = new Gate({
-    max: runningMax,
-    waitingMax: Number.POSITIVE_INFINITY,
-    whenFull: () => new RangeError('too many writers'),
-  });
+  readonly #entrance: Entrance;
 
   constructor(deps: MarkerDeps, isRuleResult: Search['isRuleResult']) {
     this.#deps = deps;
+    this.#entrance = new Entrance({ clock: deps.clock, capacity: new DelayWindow(window) });
     this.#isRuleResult = isRuleResult;
   }
 
@@ -73,7 +71,10 @@ export class MarkerJobs {
       return series;
     };
     // Thousands may wait, and adding a listener to a signal takes time in proportion to those that it has.
-    await this.#gate.enter(new AbortController().signal);
+    const ticket = await this.#entrance.enter(
+      { source: writer.kind === 'target' ? writer.job : '', cost: 1 },
+      lookbackMs,
+    );
     try {
       signal.throwIfAborted();
       const isRuleResult = this.#isRuleResult;
@@ -88,7 +89,7 @@ export class MarkerJobs {
       });
       if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) await append(markers);
     } finally {
-      this.#gate.leave();
+      ticket.leave();
     }
     return isComplete;
   }

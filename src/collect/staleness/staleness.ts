@@ -219,7 +219,10 @@ export class Staleness {
     // A writer that has not run yet does not know its series.
     const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
     if (listed?.kind === 'target') this.onVanished(listed);
-    this.#end(listed ?? describe(), shard, isLocal, listed !== undefined);
+    const writer = listed ?? describe();
+    // No node has scraped it. Discovery may withdraw thousands of such targets at once.
+    if (writer.kind === 'target' && !isLocal && listed === undefined && running.firstMs === undefined) return;
+    this.#end(writer, shard, isLocal, listed !== undefined);
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {

@@ -68,15 +68,40 @@ export class RemoteWriteDecoder {
 
   /** Throws RemoteRequestError: `snappy_corrupt`, `message_malformed`, `request_too_large`. */
   decode(body: Uint8Array): DecodedRemoteWrite {
-    const bytes = uncompressBody(body, this.#options.sizeMax, this.#scratch);
-    if (bytes.buffer !== this.#scratch.buffer && bytes.length <= scratchBytesMax) this.#scratch = bytes;
-    return this.decodeRequest(bytes);
+    return this.decodeRequest(this.#uncompressed(body));
   }
 
-  /** The same for a request that is not compressed. */
+  /** Several requests as one batch. `ends` has the numbers of samples and exemplars up to the end of each. */
+  decodeAll(
+    bodies: readonly Uint8Array[],
+  ): DecodedRemoteWrite & { readonly ends: readonly WriteAssembly['counts'][] } {
+    this.#begin();
+    const ends = bodies.map((body) => {
+      this.#readRequest(this.#uncompressed(body));
+      return this.#assembly.counts;
+    });
+    return { ...this.#assembly.finish(), ends };
+  }
+
+  /** As `decode`, for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
+    this.#begin();
+    this.#readRequest(bytes);
+    return this.#assembly.finish();
+  }
+
+  #uncompressed(body: Uint8Array): Uint8Array {
+    const bytes = uncompressBody(body, this.#options.sizeMax, this.#scratch);
+    if (bytes.buffer !== this.#scratch.buffer && bytes.length <= scratchBytesMax) this.#scratch = bytes;
+    return bytes;
+  }
+
+  #begin(): void {
     if (this.#assembly.isCacheObsolete) this.#assembly.forget();
     this.#assembly.begin();
+  }
+
+  #readRequest(bytes: Uint8Array): void {
     this.#reader = new ProtoReader(bytes);
     const reader = this.#reader;
     const end = reader.length;
@@ -86,7 +111,6 @@ export class RemoteWriteDecoder {
       else if (tag === requestMetadata) this.#readMetadata(reader.window(end));
       else reader.skipUnknown(tag, end, knownFields.writeRequest);
     }
-    return this.#assembly.finish();
   }
 
   /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */

@@ -146,6 +146,11 @@ export class WriteAssembly {
     return this.#memory.known;
   }
 
+  /** Of the batch so far. */
+  get counts(): { readonly samples: number; readonly exemplars: number } {
+    return { samples: this.columns.count, exemplars: this.#exemplars.length };
+  }
+
   /** Whether to call `forget` before the next batch. */
   get isCacheObsolete(): boolean {
     return this.known.isObsolete(this.#budgetBytes());

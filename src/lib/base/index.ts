@@ -1,5 +1,7 @@
+export { type Capacity, DelayWindow } from './admission/capacity.ts';
+export { Entrance, type EntranceObserver, OverloadError, type Ticket } from './admission/entrance.ts';
+export { overloadReporter, type WorkKind } from './admission/overload_report.ts';
 export { AssertionError, assert } from './assert.ts';
-export { ByteBudget } from './byte_budget.ts';
 export {
   ByteFormatError,
   ByteReader,
@@ -44,7 +46,7 @@ export { repeat } from './repeat.ts';
 export { type Backoff, backoffMs, retry } from './retry.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';
 export { snappyCompress } from './snappy/compress.ts';
-export { SnappySizeError, snappyUncompress } from './snappy/uncompress.ts';
+export { SnappySizeError, snappySize, snappyUncompress } from './snappy/uncompress.ts';
 export { atOnce, endsStep, inSlices, type Steps, sortInSteps } from './steps.ts';
 export { untilAborted } from './until_aborted.ts';
 export { type TimedWrites, WaitGauge } from './wait_gauge.ts';

@@ -202,6 +202,11 @@ export const problemKinds = {
     title: 'New series refused',
     remedy: 'Drop the metric or label that the message names, or raise the limit that it names.',
   },
+  overloaded: {
+    title: 'Overloaded',
+    remedy:
+      'Reduce the load of the job, sender, rule group or query that the message names, or add nodes, cores or memory. Senders retry refused writes, so a backlog ends by itself.',
+  },
   pool_full: {
     title: 'Shared limit reached',
     remedy:

@@ -23,6 +23,8 @@ export interface Behavior<M> {
 export interface ActorProps<M> {
   /** Names the type of actor in metrics and logs. Each kind has its own run queue. */
   readonly kind: string;
+  /** Divides the kind's run queue, so that a group of thousands delays no other group. */
+  readonly group?: string | undefined;
   readonly create: () => Behavior<M>;
   /** Messages that wait at most; default `mailboxMaxDefault`. */
   readonly mailboxMax?: number;

@@ -78,7 +78,7 @@ export class Cell<M> implements LocalActorRef<M>, ContextHost<M>, Runnable, Meas
 
   constructor(host: CellHost, parent: Cell<never> | undefined, props: ActorProps<M>, path: string) {
     this.path = path;
-    this.kind = props.kind;
+    this.kind = props.group === undefined ? props.kind : `${props.kind} ${props.group}`;
     this.#host = host;
     this.#parent = parent;
     this.#props = props;

@@ -6,10 +6,11 @@ import { alertmanagerConfig } from '../../alerts/alertmanager/testing/config.ts'
 import { SilenceStore } from '../../alerts/state/index.ts';
 import type { KeyedEntry, Member } from '../../cluster/index.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
+import { type Clock, CodedError, silentLogger } from '../../lib/base/index.ts';
 import { controlCall, toJson } from '../../lib/calls/index.ts';
 import { TestInbox, VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { createCalls } from '../peers/call_transport.ts';
+import { createEntrances } from '../wiring/admission.ts';
 import { type AlertmanagerParts, NodeAlertmanagerBackend } from './alertmanager_backend.ts';
 import { NodeBackend } from './prometheus_backend.ts';
 import { NodeRemoteBackend } from './remote_backend.ts';
@@ -179,6 +180,11 @@ test('remote write that no worker accepts gets a retryable status', async () => 
   const workers = new LocalWorkers({ shards: 4, stores: 1, workers: 1 });
   const backend = new NodeRemoteBackend({
     workers,
+    entrances: createEntrances(workers, {
+      clock: new VirtualClock(),
+      log: silentLogger,
+      registry: new Registry(),
+    }),
     features: [],
     partialResponse: true,
     isTablePresent: async () => true,

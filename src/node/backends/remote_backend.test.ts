@@ -2,9 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
+import { createEntrances } from '../wiring/admission.ts';
 import { NodeRemoteBackend, type RemoteBackendDeps } from './remote_backend.ts';
 
 type Message = Extract<WorkerMessage, { readonly replyTo?: unknown }>;
@@ -35,6 +37,11 @@ function backendWith(
   const clock = new VirtualClock();
   const backend = new NodeRemoteBackend({
     workers,
+    entrances: createEntrances(workers, {
+      clock: new VirtualClock(),
+      log: silentLogger,
+      registry: new Registry(),
+    }),
     features: [],
     partialResponse: true,
     isTablePresent: async () => true,

@@ -16,21 +16,27 @@ import {
   type Clock,
   CodedError,
   Counter,
+  type Entrance,
   errorText,
   Gate,
   Gauge,
   type OnRefusal,
   type Registry,
+  snappySize,
+  u32At,
 } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
-import type {
-  FederateResponse,
-  OtlpBody,
-  Permit,
-  ReadResponse,
-  RemoteBackend,
-  WriteProtocol,
-  WriteResponse,
+import {
+  admissionWaitMs,
+  type FederateResponse,
+  type OtlpBody,
+  type Permit,
+  type ReadResponse,
+  type RemoteBackend,
+  requestCost,
+  tooLargeText,
+  type WriteProtocol,
+  type WriteResponse,
 } from '../../server/api/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
 import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
@@ -39,8 +45,19 @@ import { sumsDeltas } from '../flags/features.ts';
 
 const readsWaitingMax = 1_000;
 
+const nothingWritten = { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0, refused: 0 };
+
+interface ReceivedWrite {
+  readonly permit: Permit;
+  readonly sender: string;
+  /** Uncompressed. */
+  readonly bytes: number;
+  readonly signal: AbortSignal | undefined;
+}
+
 export interface RemoteBackendDeps {
   readonly workers: LocalWorkers;
+  readonly entrances: { readonly writes: Entrance; readonly bodyBytesMax: number };
   /** Names of --enable-feature. */
   readonly features: readonly string[];
   readonly limits: {
@@ -107,14 +124,16 @@ export class NodeRemoteBackend implements RemoteBackend {
   async write(
     body: Uint8Array,
     protocol: WriteProtocol,
-    _signal?: AbortSignal,
+    signal?: AbortSignal,
     permit: Permit = {},
+    sender = '',
   ): Promise<WriteResponse> {
-    return this.#counted(permit, () => {
+    return this.#admitted({ permit, sender, bytes: snappySize(body), signal }, (hasWaited) => {
       const replicaLabel = this.#deps.policy?.('haSenders')?.replicaLabel;
       const request = {
         body,
         protocol,
+        hasWaited,
         zeroSamples: this.#zeroSamples,
         ...this.#writeRules(permit),
         replicaLabel,
@@ -123,8 +142,8 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  async otlp(body: OtlpBody, _signal?: AbortSignal, permit: Permit = {}): Promise<WriteResponse> {
-    return this.#counted(permit, () => {
+  async otlp(body: OtlpBody, signal?: AbortSignal, permit: Permit = {}, sender = ''): Promise<WriteResponse> {
+    return this.#admitted({ permit, sender, bytes: otlpSize(body), signal }, () => {
       const rules = otlpRules(this.#config().otlp, this.#deltaRule());
       const request = { body, rules, ...this.#writeRules(permit) };
       return callThread(this.#deps.workers.next(), otlpCall, request, { transfer: movable(body.bytes) });
@@ -141,8 +160,20 @@ export class NodeRemoteBackend implements RemoteBackend {
     };
   }
 
-  async #counted(permit: Permit, write: () => Promise<RemoteWriteOutcome>): Promise<WriteResponse> {
-    const response = await unlessUnavailable(write);
+  async #admitted(
+    { permit, sender, bytes, signal }: ReceivedWrite,
+    write: (hasWaited: boolean) => Promise<RemoteWriteOutcome>,
+  ): Promise<WriteResponse> {
+    const { writes, bodyBytesMax } = this.#deps.entrances;
+    if (bytes > bodyBytesMax) return { status: 400, message: tooLargeText(bodyBytesMax), ...nothingWritten };
+    const work = { source: sender, cost: requestCost + bytes };
+    return this.#counted(
+      permit,
+      await unlessUnavailable(() => writes.pass(work, admissionWaitMs, signal, write)),
+    );
+  }
+
+  #counted(permit: Permit, response: RemoteWriteOutcome): WriteResponse {
     // After a 503 the sender sends the samples again.
     if (response.status === 503) return response;
     const { samplesWritten, histogramsWritten, exemplarsWritten, relabeled } = response;
@@ -262,6 +293,12 @@ async function* pieces(worker: Thread, id: number, end: () => void): AsyncGenera
   }
 }
 
+/** A gzip stream ends with its uncompressed size. A damaged one ends with anything, hence the bound. */
+function otlpSize({ bytes, isGzip }: OtlpBody): number {
+  if (!isGzip || bytes.length < 4) return bytes.length;
+  return Math.max(bytes.length, Math.min(u32At(bytes, bytes.length - 4), 100 * bytes.length));
+}
+
 /** The body's buffer, if it is not shared. It is transferred to the worker, because this thread no longer needs it. */
 function movable({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
   return buffer instanceof ArrayBuffer && buffer.byteLength === byteLength ? [buffer] : [];
@@ -273,8 +310,7 @@ async function unlessUnavailable(write: () => Promise<RemoteWriteOutcome>): Prom
     return await write();
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    const nothing = { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0, refused: 0 };
-    return { status: 503, message: errorText(error), ...nothing };
+    return { status: 503, message: errorText(error), ...nothingWritten };
   }
 }
 

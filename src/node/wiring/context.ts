@@ -22,6 +22,7 @@ import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { version } from '../version.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
+import { createEntrances, type Entrances } from './admission.ts';
 
 interface Environment {
   readonly flags: ParsedNodeFlags;
@@ -39,6 +40,7 @@ export interface NodeContext extends Environment {
   readonly clock: NodeClock;
   readonly system: ActorSystem;
   readonly workers: LocalWorkers;
+  readonly entrances: Entrances;
   readonly discoveryDeps: DiscoveryDeps;
   readonly queryMetrics: QueryMetrics;
   readonly queryLog: QueryLog;
@@ -78,6 +80,7 @@ export function createContext(environment: Environment): NodeContext {
     clock,
     system: new ActorSystem({ ...deps, name: 'control' }),
     workers: new LocalWorkers(settings.layout, environment.openPorts),
+    entrances: createEntrances(settings, deps),
     discoveryDeps: { clock, random, log, version, metrics: createDiscoveryMetrics(registry) },
     queryMetrics,
     queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),

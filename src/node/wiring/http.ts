@@ -5,6 +5,7 @@ import { pause, refusalReporter } from '../../lib/base/index.ts';
 import { AnchoredRegex, type Labels, type SeriesScope } from '../../lib/model/index.ts';
 import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
 import {
+  admitRequests,
   alertmanagerApi,
   limitRequests,
   needs,
@@ -134,6 +135,7 @@ export class HttpServer {
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
       controlAccess(app, this.#control);
       limitRequests(app, flags.webMaxConnections, refusalReporter(this.#node));
+      admitRequests(app, this.#node.entrances);
       return mount(app);
     };
     this.#listeners.push(await listen(address, mountGuarded, options));

@@ -1,6 +1,6 @@
 /** Wires the query service. */
 import { CallerUsage, QueryService } from '../../actors/index.ts';
-import { refusalReporter } from '../../lib/base/index.ts';
+import { overloadReporter, refusalReporter } from '../../lib/base/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
@@ -16,6 +16,7 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
     ready: (withinMs) => (cluster.shards.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
     workers,
     onRefusal: refusalReporter(context),
+    observer: overloadReporter('queries', context),
     concurrencyMax: flags.queryMaxConcurrency,
     clock,
     metrics: context.queryMetrics,

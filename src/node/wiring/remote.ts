@@ -11,6 +11,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
   const { enableFeatures: features, queryLookbackDeltaMs: lookbackMs } = flags;
   return new NodeRemoteBackend({
     workers,
+    entrances: node.entrances,
     features,
     onUse: (permit, counts) => node.services()?.queries.usage.add(permit, counts),
     onRefusal: refusalReporter({ clock, log, registry }),

@@ -1,4 +1,5 @@
 /** A worker's checks against the node's memory limit and the policy's series limits, and how they are reported. */
+import type { ScrapeMemory } from '../../collect/scrape/index.ts';
 import {
   type Clock,
   Counter,
@@ -10,11 +11,12 @@ import {
   refusalReporter,
 } from '../../lib/base/index.ts';
 import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
-import { MemoryPressure } from './memory_pressure.ts';
+import { bodyMemory, MemoryPressure } from '../memory_pressure.ts';
 
 interface MemoryGuard {
   readonly quotas: SeriesQuotas;
   readonly hasRoom: (moreBytes: number, isEssential: boolean) => boolean;
+  readonly scrapeMemory?: ScrapeMemory;
   readonly reserve?: SeriesReserve;
 }
 
@@ -80,6 +82,7 @@ export function guardMemory(
       if (!hasRoom) refusedQueries.inc();
       return hasRoom;
     },
+    scrapeMemory: { bodies: bodyMemory(pressure, layout.workers), use: pressure },
     reserve,
     quotas,
   };

@@ -184,7 +184,7 @@ export async function startWorker(
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
-  const { hasRoom, reserve, quotas } = guardMemory(index, settings, { clock, log, registry });
+  const { hasRoom, reserve, quotas, scrapeMemory } = guardMemory(index, settings, { clock, log, registry });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
     { clock, log, registry },
@@ -231,7 +231,7 @@ export async function startWorker(
     router,
     handOver,
     deletionFence: new DeletionFence(view, hosted, clock),
-    ...startScraping({ ...deps, ...sharding, system, router, replicasFor, engine }, settings),
+    ...startScraping({ scrapeMemory, ...deps, ...sharding, system, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
     whenServing: <T>(read: () => Promise<T>): Promise<T> =>

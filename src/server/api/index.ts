@@ -8,6 +8,13 @@ export {
   type RouteAccess,
   roles,
 } from './access.ts';
+export {
+  admissionWaitMs,
+  admitRequests,
+  type RequestEntrances,
+  requestCost,
+  tooLargeText,
+} from './admission.ts';
 export { type AlertmanagerApiOptions, alertmanagerApi } from './alertmanager/plugin.ts';
 export type {
   AdminBackend,

@@ -39,8 +39,9 @@ export interface RemoteBackend {
     protocol: WriteProtocol,
     signal: AbortSignal,
     permit: Permit,
+    sender?: string,
   ): Promise<WriteResponse>;
-  otlp(body: OtlpBody, signal: AbortSignal, permit: Permit): Promise<WriteResponse>;
+  otlp(body: OtlpBody, signal: AbortSignal, permit: Permit, sender?: string): Promise<WriteResponse>;
   /** The snappy-compressed body as received. */
   read(body: Uint8Array, signal: AbortSignal, permit: Permit): Promise<ReadResponse>;
   /** `accept`: the header. */

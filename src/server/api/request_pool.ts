@@ -44,6 +44,9 @@ export function whenOver({ raw, request }: FastifyReply, release: () => void): v
 const kindOf = (url: string, role = ''): string =>
   /\/(metrics|cluster|status\/usage)$/.test(url) && role === 'viewer' ? 'status' : role;
 
+/** Requests with larger bodies have a share of their own, so that a backlog blocks no small writes from its address. */
+const smallBodyBytesMax = 8_192;
+
 const connectionOf = ({ raw }: FastifyRequest): object =>
   (raw as unknown as Partial<Http2ServerRequest>).stream?.session ?? raw.socket;
 
@@ -59,7 +62,8 @@ export function limitRequests(app: FastifyInstance, limit: number, onRefusal: On
     const [consumer, role] = [consumerOf(request), config.access?.role];
     const connection = connectionOf(request);
     const requests = inProgress.get(connection) ?? new Set();
-    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${consumer}`)) {
+    const isLarge = Number(request.headers['content-length']) > smallBodyBytesMax;
+    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${isLarge} ${consumer}`)) {
       inProgress.set(connection, requests.add(request));
       whenOver(reply, () => {
         requests.delete(request);

@@ -5,6 +5,9 @@ import { CodedError, errorText } from '../../lib/base/index.ts';
 import { httpServerOptions } from '../api/index.ts';
 import { guard, type ServerLimits, type WebSettings, webServer } from './web_server.ts';
 
+/** As in Go, the kernel's limit applies. Node.js' default of 511 drops the connections of senders that return together. */
+const backlog = 65_535;
+
 export interface HttpListener {
   /** `host:port` as it was bound. */
   readonly address: string;
@@ -45,7 +48,7 @@ export async function listen(
   guard(app, settings, !hasAccessControl);
   await mount(app);
   try {
-    await app.listen({ port, host: bindHost(host) });
+    await app.listen({ port, host: bindHost(host), backlog });
   } catch (error) {
     throw new CodedError('listen_address', `cannot listen on ${address} (--${flag}): ${errorText(error)}`, {
       cause: error,

@@ -7,6 +7,7 @@
  * previous sample of some series, or a vanished series beside its replacement, and a crash leaves only the first pieces. A scrape's
  * report series come last, so `up` means that the rest of the scrape is stored or, for a spread target, on its way.
  */
+
 import type { Pace } from '../../lib/base/index.ts';
 import {
   type BatchExemplar,
@@ -16,6 +17,7 @@ import {
   uncachedStoreRef,
   type WriteBatch,
 } from '../../lib/model/index.ts';
+import { seriesWeight } from '../tsdb/index.ts';
 import { type BatchPart, noVerdict } from './batch_split.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
 import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
@@ -24,7 +26,7 @@ import { addOutcome, emptyOutcome } from './ingest_outcome.ts';
 const pieceCostMax = 1 << 14;
 /** The cost of a sample whose series must be looked up or created. */
 const newSeriesCost = 4;
-/** Shorter batches are never cut. */
+/** Shorter batches are cut only for their labels. */
 export const shortSamplesMax: number = pieceCostMax / newSeriesCost;
 /** The maximum cost of the pieces of different shards that are stored at the same time. */
 const roundCostMax = 3 * pieceCostMax;
@@ -51,7 +53,7 @@ export class BatchCutter {
   /** Take the next piece only after the previous one is stored. A single piece is the batch itself. */
   *pieces(batch: WriteBatch): Generator<Piece> {
     const count = batch.refs.length;
-    if (count <= shortSamplesMax) {
+    if (isShort(batch)) {
       yield { from: 0, batch };
       return;
     }
@@ -97,14 +99,15 @@ interface Cut {
 }
 
 /** `seriesEnd`: where the series of the piece before end. Those that have no samples belong to a piece, too. */
-function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number): Cut {
+function cutAt(batch: WriteBatch, from: number, seriesEnd: number): Cut {
+  const { refs } = batch;
   let seriesFrom = Math.min(seriesEnd, refs[from] as number);
   let seriesTo = seriesFrom;
   let cost = 0;
   let to = from;
   for (; to < refs.length; to++) {
     const ref = refs[to] as number;
-    cost += costOf(storeRefs, ref);
+    cost += costOf(batch, to);
     const lowest = Math.min(seriesFrom, ref);
     const end = Math.max(seriesTo, ref + 1);
     if (to > from && (cost > pieceCostMax || end - lowest > pieceSeriesMax)) break;
@@ -114,16 +117,28 @@ function cutAt({ refs, storeRefs }: WriteBatch, from: number, seriesEnd: number)
   return { to, seriesFrom, seriesTo };
 }
 
-function costOf(storeRefs: Int32Array | undefined, ref: number): number {
-  return storeRefs === undefined || storeRefs[ref] === -1 || storeRefs[ref] === uncachedStoreRef
-    ? newSeriesCost
-    : 1;
+/** Reading labels costs too much to do it for each new series, so one stands for so many. */
+const weighedSeries = 64;
+
+function costOf({ refs, storeRefs, series }: WriteBatch, at: number): number {
+  const ref = refs[at] as number;
+  if (storeRefs !== undefined && storeRefs[ref] !== -1 && storeRefs[ref] !== uncachedStoreRef) return 1;
+  if (at % weighedSeries !== weighedSeries - 1) return newSeriesCost;
+  return newSeriesCost * (1 + weighedSeries * (seriesWeight(series.at(ref) as Labels) - 1));
 }
 
-function firstPieceCost({ refs, storeRefs }: WriteBatch): number {
+/** Whether the batch is stored in one piece. New series with long labels count for several. */
+export function isShort(batch: WriteBatch): boolean {
+  const { length } = batch.refs;
+  let cost = length * newSeriesCost;
+  for (let at = weighedSeries - 1; at < length && cost <= pieceCostMax; at += weighedSeries)
+    cost += Math.max(0, costOf(batch, at) - newSeriesCost);
+  return cost <= pieceCostMax;
+}
+
+function firstPieceCost(batch: WriteBatch): number {
   let cost = 0;
-  for (let at = 0; at < refs.length && cost < pieceCostMax; at++)
-    cost += costOf(storeRefs, refs[at] as number);
+  for (let at = 0; at < batch.refs.length && cost < pieceCostMax; at++) cost += costOf(batch, at);
   return cost;
 }
 

@@ -15,7 +15,7 @@ import type { Senders } from './senders/senders.ts';
 import type { StoredSamples } from './stored_samples.ts';
 import { WriteRounds } from './write_rounds.ts';
 
-/** The same deadline that another node has for an append. */
+/** The least time that an attempt gets. */
 export const attemptDeadlineMs = 5_000;
 
 interface OwnAppend

@@ -27,7 +27,10 @@ export class ReceivedWrites {
   }
 
   /** To be called in the order in which they came. All batches of a request have the same `request`. Rejects with CodedError. */
-  async append(one: ShardBatch, request: { readonly lastDeletion?: number } = {}): Promise<AppendOutcome> {
+  async append(
+    one: ShardBatch,
+    request: { readonly lastDeletion?: number; readonly deadlineMs?: number } = {},
+  ): Promise<AppendOutcome> {
     const view = this.#view;
     const { shard, epoch, bypassOutOfOrder, placedSince } = one;
     const routedAtDeletion = request.lastDeletion ?? view.deletions.last;
@@ -69,7 +72,7 @@ export class ReceivedWrites {
       lastDeletion,
       routedAtDeletion,
     };
-    const outcome = await this.#router.own.append(hosted, own);
+    const outcome = await this.#router.own.append(hosted, own, request.deadlineMs);
     // After a failure, the shard may still read the batch.
     received.release?.();
     return outcome;

@@ -14,13 +14,21 @@ import {
   type RemoteWriteMetrics,
   type WriteRules,
 } from '../../formats/remote/index.ts';
-import { errorText, FairPool, type Logger, systemRandom } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  errorText,
+  FairPool,
+  type Logger,
+  systemClock,
+  systemRandom,
+} from '../../lib/base/index.ts';
 import { type WriteBatch, withOwnedMetadata } from '../../lib/model/index.ts';
 import type { OtlpRequest, RemoteWriteOutcome, RemoteWriteRequest } from '../shards/index.ts';
 import type { IngestOutcome } from './ingest_outcome.ts';
+import { JoinedWrites } from './joined_writes.ts';
 import { otlpOutcome } from './otlp_outcome.ts';
 import type { Router } from './router.ts';
-import { nothingWritten, remoteWriteOutcome } from './write_outcome.ts';
+import { joinedOutcomes, nothingWritten, remoteWriteOutcome } from './write_outcome.ts';
 
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
@@ -35,6 +43,7 @@ const decodersMax = 128;
  * times the CPU.
  */
 const cacheShare = 0.15;
+/** One cache may take this much however many there are, as far as the share allows. */
 const cacheBytesMin = 200 * 1024 * 1024;
 
 type Decoder = Pick<RemoteWriteDecoder, 'decode' | 'settled'>;
@@ -47,22 +56,36 @@ export class RemoteWrites {
   readonly #decoders = new Map<string, Decoder>();
   readonly #consumers = new FairPool<string>();
   readonly #limited = new FairPool<string>();
+  readonly #joined: JoinedWrites;
   readonly #cacheBytes: () => number;
   /** The relabeling of the newest decoder, as JSON. */
   #relabeling = '[]';
 
   /** `memoryBytes` is this worker's part of the node's memory limit. */
-  constructor(router: Pick<Router, 'ingest'>, metrics: RemoteWriteMetrics, memoryBytes = 0) {
-    this.#cacheBytes = () => Math.max(cacheBytesMin, (memoryBytes * cacheShare) / this.#decoders.size);
+  constructor(
+    router: Pick<Router, 'ingest'>,
+    metrics: RemoteWriteMetrics,
+    memoryBytes = 0,
+    clock: Clock = systemClock,
+  ) {
+    const sharedBytes = memoryBytes * cacheShare || cacheBytesMin;
+    this.#cacheBytes = () =>
+      Math.max(Math.min(cacheBytesMin, sharedBytes), sharedBytes / this.#decoders.size);
+    this.#joined = new JoinedWrites(clock);
     this.#router = router;
     this.#metrics = metrics;
   }
 
   /** Never rejects because of the request's content. */
-  async write({ body, ...sender }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
+  async write({ body, hasWaited = false, ...sender }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const { protocol } = sender;
     const key = JSON.stringify(sender);
     const decoder = this.#decoder(key, sender, () => this.#newWriteDecoder(sender));
+    // The choice between redundant senders is made for each request.
+    if (hasWaited && decoder instanceof RemoteWriteDecoder && sender.replicaLabel === undefined) {
+      const joined = await this.#joined.write(key, body, (bodies) => this.#writeAll(bodies, decoder, sender));
+      if (joined !== undefined) return this.#counted(String(protocol), joined);
+    }
     let decoded: DecodedRemoteWrite;
     try {
       decoded = decoder.decode(body);
@@ -83,6 +106,23 @@ export class RemoteWrites {
     }
     this.#metrics.invalidLabels.inc(decoded.rejected);
     return this.#counted(String(protocol), response);
+  }
+
+  async #writeAll(
+    bodies: readonly Uint8Array[],
+    decoder: RemoteWriteDecoder,
+    sender: WriteRules,
+  ): Promise<RemoteWriteOutcome[]> {
+    let decoded: ReturnType<RemoteWriteDecoder['decodeAll']>;
+    try {
+      decoded = decoder.decodeAll(bodies);
+    } catch {
+      return [];
+    }
+    const isPlain = decoded.firstError === undefined && decoded.relabeled === undefined;
+    const outcome = isPlain ? await this.#ingest(decoded.batch, sender) : undefined;
+    decoder.settled(decoded.batch, outcome?.isHeld === true);
+    return outcome === undefined ? [] : joinedOutcomes(decoded, outcome);
   }
 
   /**

@@ -29,7 +29,7 @@ import { type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
-import { BatchCutter, ingestParts, shortSamplesMax } from './long_batch.ts';
+import { BatchCutter, ingestParts, isShort } from './long_batch.ts';
 import { attemptDeadlineMs, OwnAppends } from './own_appends.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { RecentRefusals } from './refused_series.ts';
@@ -141,9 +141,7 @@ export class Router {
    * pieces (long_batch.ts).
    */
   ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
-    return batch.refs.length <= shortSamplesMax
-      ? this.#ingest(batch, options)
-      : this.#ingestLong(batch, options);
+    return isShort(batch) ? this.#ingest(batch, options) : this.#ingestLong(batch, options);
   }
 
   async #ingest(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
@@ -282,6 +280,11 @@ export class Router {
     }
   }
 
+  /** Neither a mailbox nor an open stream loses anything, so repeating a slow append would only add to the load that delays it. */
+  #deadlineOf({ untilMs }: Attempts): number {
+    return Math.max(attemptDeadlineMs, Math.round(untilMs - this.#clock.monotonicMs()));
+  }
+
   async #writeHere(
     shard: number,
     batch: WriteBatch,
@@ -296,8 +299,7 @@ export class Router {
     const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
     const bypassOutOfOrder = options.handOverEpoch !== undefined;
     const isRepeated = attempts.mayBeStored;
-    // A mailbox loses nothing, so repeating a slow append would only add to the load that delays it.
-    const deadlineMs = Math.max(attemptDeadlineMs, Math.round(attempts.untilMs - this.#clock.monotonicMs()));
+    const deadlineMs = this.#deadlineOf(attempts);
     const lastDeletion = lastDeletionOf(options, isRepeated);
     const own = {
       ...options,
@@ -321,8 +323,9 @@ export class Router {
     shard: number,
     batch: WriteBatch,
     options: RouteOptions,
-    { mayBeStored }: Attempts,
+    attempts: Attempts,
   ): Promise<AppendOutcome> {
+    const { mayBeStored } = attempts;
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { handOverEpoch, isPromised = false } = options;
     const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
@@ -336,7 +339,11 @@ export class Router {
       isPromised,
     };
     try {
-      return await this.#owners.whileOwner(shard, owner, this.#peers.append(owner, write));
+      return await this.#owners.whileOwner(
+        shard,
+        owner,
+        this.#peers.append(owner, write, this.#deadlineOf(attempts)),
+      );
     } catch (error) {
       this.#sent.end(shard, stream);
       throw error;

@@ -1,6 +1,6 @@
 /** The response to a remote write request, given what was decoded and what the shards have stored. */
 
-import type { DecodedRemoteWrite } from '../../formats/remote/index.ts';
+import type { DecodedRemoteWrite, RemoteWriteDecoder } from '../../formats/remote/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import type { RemoteWriteOutcome } from '../shards/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
@@ -37,6 +37,28 @@ export function remoteWriteOutcome(
     ? `; the policy's write_relabel_configs gives several series the labels ${series}`
     : '';
   return { status: 400, message: message + cause, ...counts };
+}
+
+/** The responses to requests that were written as one batch. None if anything was refused, since the error may be any one's. */
+export function joinedOutcomes(
+  decoded: ReturnType<RemoteWriteDecoder['decodeAll']>,
+  outcome: IngestOutcome,
+): RemoteWriteOutcome[] {
+  const {
+    ends,
+    batch: { histograms },
+  } = decoded;
+  const whole = remoteWriteOutcome(decoded, outcome);
+  if (whole.status === 503) return ends.map(() => ({ ...whole, ...nothingWritten }));
+  if (whole.status !== 204 || outcome.exemplarsRefused > 0) return [];
+  return ends.map((end, request) => {
+    const { samples = 0, exemplars = 0 } = ends[request - 1] ?? {};
+    let histogramsWritten = 0;
+    if (histograms !== undefined)
+      for (let at = samples; at < end.samples; at++) if (histograms.has(at)) histogramsWritten++;
+    const samplesWritten = end.samples - samples - histogramsWritten;
+    return { ...whole, samplesWritten, histogramsWritten, exemplarsWritten: end.exemplars - exemplars };
+  });
 }
 
 /** The number of the batch's samples that are stored, excluding synthetic ones. */

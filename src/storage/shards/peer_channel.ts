@@ -35,10 +35,10 @@ export class PeerChannel {
   }
 
   /** Appends at the shard's owner. The batch is copied before this returns. May throw; after a rejection the batch may still be stored. */
-  append(owner: string, write: ShardBatch): Promise<AppendOutcome> {
+  append(owner: string, write: ShardBatch, deadlineMs: number): Promise<AppendOutcome> {
     const { shard } = write;
     if (owner === '') throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no owner yet`);
-    return this.#appends.add(this.#connections.to(owner, shard), write, this.#terms());
+    return this.#appends.add(this.#connections.to(owner, shard), write, this.#terms(deadlineMs));
   }
 
   /**
@@ -136,8 +136,8 @@ export class PeerChannel {
   }
 
   /** What the receiver's fences need. */
-  #terms(): RequestTerms {
+  #terms(deadlineMs: number): RequestTerms {
     const { hasQuorum, isProvisional, splits, deletions } = this.#view;
-    return { deadlineMs: storeDeadlineMs, hasQuorum, isProvisional, splits, lastDeletion: deletions.last };
+    return { deadlineMs, hasQuorum, isProvisional, splits, lastDeletion: deletions.last };
   }
 }

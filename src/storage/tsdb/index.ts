@@ -100,7 +100,7 @@ export {
   RefusedSeries,
   SeriesQuotas,
 } from './shard/write/series_quotas.ts';
-export { SeriesReserve } from './shard/write/series_reserve.ts';
+export { SeriesReserve, seriesWeight } from './shard/write/series_reserve.ts';
 export {
   type AppendOutcome,
   countVerdict,

@@ -25,10 +25,13 @@ class VirtualPort {
   postMessage(value: unknown, transfer: readonly unknown[] = []): void {
     const ports = transfer.filter((item) => item instanceof VirtualPort);
     const buffers = transfer.filter((item) => item instanceof ArrayBuffer);
+    const bytes = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const clone = structuredClone(value, { transfer: buffers });
     if (Array.isArray(clone)) this.#world.onActorFrames?.(clone);
     if (this.#other === undefined) return;
     for (const port of ports) port.#process = this.#other.#process;
+    const receiver = this.#other.#process;
+    receiver.enter(() => receiver.receive(bytes));
     this.#other.#emit('message', ports.length > 0 ? withPorts(clone, ports) : clone);
   }
 

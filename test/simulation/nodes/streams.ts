@@ -51,7 +51,11 @@ export function openStream(
         if (host.process.hasEnded) return;
         network.traffic?.sent(host.id, kind, packet.length);
         if (isReplaced()) network.inOrder(to, from)(() => ours.lost(closedError('read ECONNRESET')));
-        else send(() => other().received(packet), packet.length);
+        else
+          send(() => {
+            (host === from ? to : from).process.receive(packet.length);
+            other().received(packet);
+          }, packet.length);
       },
       close: (error) => host.process.hasEnded || close(error),
     });

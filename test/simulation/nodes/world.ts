@@ -87,8 +87,12 @@ export class VirtualProcess implements Clock {
   hasLostPower = false;
   /** As with a killed container: its connections are closed, and new ones get no response. */
   hasLostAddress = false;
-  /** Virtual work takes no time, so a scenario adds the CPU time of its load. */
   cpuMs = 0;
+  /** The time that each received byte takes. By default, work takes none. */
+  msPerByte = 0;
+  #busyUntilMs = 0;
+  /** What has arrived while it is busy. */
+  #backlog: (() => void)[] | undefined;
   readonly #ends = new Set<() => void>();
   readonly #clockOffsetMs: () => number;
   /** Set for a thread. */
@@ -146,8 +150,28 @@ export class VirtualProcess implements Clock {
   enter(run: () => void): void {
     if (this.#hasEnded) return;
     if (this.#process?.isPaused === true) this.#process.enter(() => this.enter(run));
+    else if (this.#backlog !== undefined) this.#backlog.push(run);
     else if (this.#held === undefined) run();
     else this.#held.push(run);
+  }
+
+  /** Works for so long, and takes no other event meanwhile. */
+  spend(ms: number): void {
+    if (ms === 0) return;
+    const untilMs = Math.max(this.#busyUntilMs, this.monotonicMs()) + ms;
+    this.cpuMs += ms;
+    this.#busyUntilMs = untilMs;
+    this.#backlog ??= [];
+    this.#world.clock.after(untilMs - this.monotonicMs(), () => {
+      if (this.#busyUntilMs > untilMs) return;
+      const backlog = this.#backlog ?? [];
+      this.#backlog = undefined;
+      for (const run of backlog) this.enter(run);
+    });
+  }
+
+  receive(bytes: number): void {
+    this.spend(bytes * this.msPerByte);
   }
 
   pause(): void {

@@ -91,7 +91,7 @@ export class CustomBucketsSink implements ExpositionSink {
   begin(inner: ExpositionSink, generation: number): this {
     this.#inner = inner;
     const seenMax = this.#seenBefore * growthFactorMax + growthCountMax;
-    if (generation !== this.#generation || this.#keys.size > seenMax) this.#forget();
+    if (generation !== this.#generation || this.#keys.size > seenMax) this.forget();
     this.#generation = generation;
     this.#expected = 0;
     this.#seen = 0;
@@ -112,7 +112,8 @@ export class CustomBucketsSink implements ExpositionSink {
     this.#seenBefore = this.#seen;
   }
 
-  #forget(): void {
+  /** Call between expositions. */
+  forget(): void {
     this.#keys = new ByteTable(this.#seed);
     this.#families = new ByteTable(this.#seed);
     this.#series = [];

@@ -36,6 +36,16 @@ export function snappyUncompress(
   return output;
 }
 
+/** The size that a block announces, or 0 if it is certain to be corrupt. */
+export function snappySize(input: Uint8Array): number {
+  try {
+    const { size } = readSize(input);
+    return size > input.length * expansionMax ? 0 : size;
+  } catch {
+    return 0;
+  }
+}
+
 /** Reads the elements from `from` on; returns how much came out. Makes no object per element: there are millions. */
 function readElements(input: Uint8Array, from: number, output: Uint8Array): number {
   const size = output.length;

@@ -4,6 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { AnchoredRegex, quoteGo } from '../../../lib/model/index.ts';
 import { auditNotes, needs, permitOf } from '../access.ts';
+import { queuedAs } from '../admission.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
 import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
@@ -129,7 +130,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     await catchUp(reply, 'notifications');
     return sendValue(reply, await backend(request).notifications(query));
   });
-  app.post('/alerts', needs.writer, async (request, reply) => {
+  app.post('/alerts', queuedAs('alerts', needs.writer), async (request, reply) => {
     await backend(request).postAlerts(alertsBody(request));
     return reply.send();
   });

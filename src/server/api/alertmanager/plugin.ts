@@ -7,7 +7,6 @@ import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest 
 import { errorText } from '../../../lib/base/index.ts';
 import { needs } from '../access.ts';
 import type { AlertmanagerBackend } from '../backend.ts';
-import { limitBodies } from '../body_budget.ts';
 import {
   plainError,
   plainErrorHandler,
@@ -121,7 +120,6 @@ export const alertmanagerApi: FastifyPluginAsync<AlertmanagerApiOptions> = async
   app.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: bodyBytesMax }, (_request, body, done) =>
     done(null, body),
   );
-  limitBodies(app, 4 * bodyBytesMax, bodyBytesMax);
   app.setErrorHandler(plainErrorHandler);
   app.setNotFoundHandler((request, reply) => {
     const path = pathOf(app, request);

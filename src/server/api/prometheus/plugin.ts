@@ -99,8 +99,8 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
   await app.register(
     async (api) => {
       api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
-      await registerRemoteWriteRoute(api, backend.remote, remoteWrite);
-      await registerRemoteReadRoute(api, backend.remote);
+      registerRemoteWriteRoute(api, backend.remote, remoteWrite);
+      registerRemoteReadRoute(api, backend.remote);
       await registerTransferRoute(api, options);
       await api.register(async (readable) => {
         registerCors(readable, corsOrigin);
@@ -115,12 +115,12 @@ export const prometheusApi: FastifyPluginAsync<PrometheusApiOptions> = async (ap
     },
     { prefix: '/api/v1' },
   );
-  await registerOtlpRoute(app, backend.remote, otlp);
+  registerOtlpRoute(app, backend.remote, otlp);
   // Clients of Mimir and Cortex read under this prefix.
   await app.register(
     async (api) => {
       api.setErrorHandler((error, _request, reply) => sendError(reply, asApiError(error)));
-      await registerRemoteReadRoute(api, backend.remote);
+      registerRemoteReadRoute(api, backend.remote);
       registerCors(api, corsOrigin);
       registerQueryRoutes(api, backend, clock);
       // Grafana offers its rule editor if it finds this, as a string.

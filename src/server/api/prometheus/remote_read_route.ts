@@ -3,36 +3,30 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { needs, permitOf } from '../access.ts';
-import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
 import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Total over all concurrent requests. */
-const bodiesBytesMax = 64 * 1024 * 1024;
 const chunksType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedReadResponse';
 
 /** POST /read: 200 with the answer in one piece or in frames, else a line of text with what is wrong. */
-export async function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBackend): Promise<void> {
-  await app.register(async (route) => {
-    limitBodies(route, bodiesBytesMax, bodyBytesMax);
-    const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
-    route.post('/read', options, async (request, reply) => {
-      const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-      const response = await backend.read(body, clientSignal(request, reply), permitOf(request));
-      switch (response.type) {
-        case 'samples':
-          reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });
-          return reply.send(response.body);
-        case 'chunks':
-          return reply
-            .header('content-type', chunksType)
-            .send(Readable.from(response.pieces, { objectMode: false, highWaterMark: 1 }));
-        case 'refused':
-          return plainError(reply, response.status, response.message);
-      }
-    });
+export function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBackend): void {
+  const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+  app.post('/read', options, async (request, reply) => {
+    const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
+    const response = await backend.read(body, clientSignal(request, reply), permitOf(request));
+    switch (response.type) {
+      case 'samples':
+        reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });
+        return reply.send(response.body);
+      case 'chunks':
+        return reply
+          .header('content-type', chunksType)
+          .send(Readable.from(response.pieces, { objectMode: false, highWaterMark: 1 }));
+      case 'refused':
+        return plainError(reply, response.status, response.message);
+    }
   });
 }

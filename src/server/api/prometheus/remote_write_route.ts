@@ -2,16 +2,13 @@
 
 import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify';
 import { needs, permitOf } from '../access.ts';
-import { limitBodies } from '../body_budget.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend, WriteProtocol, WriteResponse } from '../remote_backend.ts';
-import { retryAfterSeconds } from '../request_pool.ts';
+import { consumerOf, retryAfterSeconds } from '../request_pool.ts';
 import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
 const bodyBytesMax = 32 * 1024 * 1024;
-/** Total over all concurrent requests. */
-const bodiesBytesMax = 256 * 1024 * 1024;
 
 /** The messages of --web.remote-write-receiver.accepted-protobuf-messages, by their protocol. */
 const messages: Readonly<Record<string, WriteProtocol>> = {
@@ -68,40 +65,38 @@ export interface RemoteWriteOptions {
  * POST /write: 404 if the receiver is disabled, 415 for an unsupported message or compression, else the backend's
  * status. The headers always report what was written.
  */
-export async function registerRemoteWriteRoute(
+export function registerRemoteWriteRoute(
   app: FastifyInstance,
   backend: RemoteBackend,
   { isEnabled, acceptedMessages }: RemoteWriteOptions,
-): Promise<void> {
-  await app.register(async (route) => {
-    limitBodies(route, bodiesBytesMax, bodyBytesMax);
-    const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
-    const receive: RouteHandlerMethod = async (request, reply) => {
-      noteWritten(reply, { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 });
-      if (!isEnabled) {
-        return plainError(
-          reply,
-          404,
-          'remote write receiver needs to be enabled with --web.enable-remote-write-receiver',
-        );
-      }
-      const { headers } = request;
-      const contentType = headers['content-type'] ?? '';
-      const judged = judge(contentType, headers['content-encoding'] ?? '', acceptedMessages);
-      if ('refusal' in judged) return plainError(reply, 415, judged.refusal);
-      const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-      const response = await backend.write(
-        body,
-        judged.protocol,
-        clientSignal(request, reply),
-        permitOf(request),
+): void {
+  const options = { ...needs.writer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+  const receive: RouteHandlerMethod = async (request, reply) => {
+    noteWritten(reply, { samplesWritten: 0, histogramsWritten: 0, exemplarsWritten: 0 });
+    if (!isEnabled) {
+      return plainError(
+        reply,
+        404,
+        'remote write receiver needs to be enabled with --web.enable-remote-write-receiver',
       );
-      noteWritten(reply, response);
-      return sendWriteResponse(reply, response, 204);
-    };
-    // The paths of Prometheus, Mimir and Thanos.
-    for (const url of ['/write', '/push', '/receive']) route.post(url, options, receive);
-  });
+    }
+    const { headers } = request;
+    const contentType = headers['content-type'] ?? '';
+    const judged = judge(contentType, headers['content-encoding'] ?? '', acceptedMessages);
+    if ('refusal' in judged) return plainError(reply, 415, judged.refusal);
+    const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
+    const response = await backend.write(
+      body,
+      judged.protocol,
+      clientSignal(request, reply),
+      permitOf(request),
+      consumerOf(request),
+    );
+    noteWritten(reply, response);
+    return sendWriteResponse(reply, response, 204);
+  };
+  // The paths of Prometheus, Mimir and Thanos.
+  for (const url of ['/write', '/push', '/receive']) app.post(url, options, receive);
 }
 
 function noteWritten(reply: FastifyReply, written: Omit<WriteResponse, 'status' | 'message'>): void {

@@ -2,14 +2,12 @@
 
 import type { FastifyInstance } from 'fastify';
 import { auditNotes, needs } from '../access.ts';
-import { limitBodies } from '../body_budget.ts';
+import { queuedAs } from '../admission.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import type { AdminOptions } from './admin_routes.ts';
 
 const bodyBytesMax = 50 << 20;
-/** Total over all concurrent requests. */
-const bodiesBytesMax = 128 << 20;
 
 export interface TransferOptions {
   /** Calls `audit` with the name of the job that the request is part of. */
@@ -27,13 +25,16 @@ export async function registerTransferRoute(
       const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
       if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
     });
-    limitBodies(route, bodiesBytesMax, bodyBytesMax);
-    route.post('/admin/transfer', { ...needs.admin(), bodyLimit: bodyBytesMax }, async (request, reply) => {
-      const body = request.body instanceof Uint8Array ? request.body : new Uint8Array();
-      const response = await transfer(body, (action) =>
-        auditNotes.set(request, { action, isRepeated: true }),
-      );
-      return reply.type('application/octet-stream').send(response);
-    });
+    route.post(
+      '/admin/transfer',
+      { ...queuedAs('transfers', needs.admin()), bodyLimit: bodyBytesMax },
+      async (request, reply) => {
+        const body = request.body instanceof Uint8Array ? request.body : new Uint8Array();
+        const response = await transfer(body, (action) =>
+          auditNotes.set(request, { action, isRepeated: true }),
+        );
+        return reply.type('application/octet-stream').send(response);
+      },
+    );
   });
 }

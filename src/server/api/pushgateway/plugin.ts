@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../../lib/base/index.ts';
 import { needs, type Permit, permitOf } from '../access.ts';
-import { limitBodies } from '../body_budget.ts';
+import { queuedAs } from '../admission.ts';
 import { sendParts } from '../compression.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
@@ -41,7 +41,6 @@ export interface PushgatewayApiOptions {
   readonly countResponse: (method: string, status: number) => void;
 }
 
-const bodiesInFlightBytesMax = 64 * 1024 * 1024;
 const notFound = (reply: FastifyReply): FastifyReply => plainError(reply, 404, '404 page not found');
 
 function sendError(error: unknown, reply: FastifyReply, bodyBytesMax: number): FastifyReply {
@@ -65,7 +64,7 @@ function registerChanges(
     contentTypes.set(request, request.headers['content-type'] ?? '');
     delete request.raw.headers['content-type'];
   };
-  app.all('/metrics/*', { ...needs.writer, onRequest }, async (request, reply) => {
+  app.all('/metrics/*', { ...queuedAs('pushes', needs.writer), onRequest }, async (request, reply) => {
     const { method, headers } = request;
     const [rawPath = '', query] = request.url.split('?');
     // The router drops empty segments, which here are empty label values.
@@ -126,7 +125,6 @@ export const pushgatewayApi: FastifyPluginAsync<PushgatewayApiOptions> = async (
   app.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: bodyBytesMax }, (_request, body, done) =>
     done(null, body),
   );
-  limitBodies(app, bodiesInFlightBytesMax, bodyBytesMax);
   app.setErrorHandler((error, _request, reply) => sendError(error, reply, bodyBytesMax));
   app.setNotFoundHandler((_request, reply) => notFound(reply));
   app.addHook('onRequest', async (request) => assertSameOrigin(request));

@@ -134,7 +134,7 @@ export class SeriesReserve {
     if (!rule.fits(labels, Math.max(free, this.#options.series) * ruleShare))
       return () =>
         `rule ${quoted(name)} grew most${labelText(rule)}. Aggregate that label away, ${addCapacity}`;
-    rule.growth++;
+    rule.growth += seriesWeight(labels);
     return undefined;
   }
 
@@ -155,9 +155,11 @@ export class SeriesReserve {
     // Only accepted series add entries, so the reserve bounds their number.
     this.#jobs.set(jobName, job);
     job.metrics.set(name, metric);
-    this.#used++;
-    job.growth++;
-    if (++metric.growth > job.largest.growth) job.largest = { metric: name, growth: metric.growth };
+    const weight = seriesWeight(labels);
+    this.#used += weight;
+    job.growth += weight;
+    metric.growth += weight;
+    if (metric.growth > job.largest.growth) job.largest = { metric: name, growth: metric.growth };
     return undefined;
   }
 
@@ -165,21 +167,34 @@ export class SeriesReserve {
   release(shard: number, labels: Labels): void {
     const name = labels.get(metricNameLabel) ?? '';
     if (!this.#owned.has(shard) || isReportSeries(labels)) return;
-    if (shrink(this.#rules, ruleOf(labels))) return;
-    this.#used--;
+    const weight = seriesWeight(labels);
+    if (shrink(this.#rules, ruleOf(labels), weight)) return;
+    this.#used -= weight;
     const jobName = labels.get('job') ?? '';
     const job = this.#jobs.get(jobName);
-    if (job === undefined || !shrink(job.metrics, name)) return;
-    shrink(this.#jobs, jobName);
-    if (job.largest.metric === name) job.largest.growth--;
+    if (job === undefined || !shrink(job.metrics, name, weight)) return;
+    shrink(this.#jobs, jobName, weight);
+    if (job.largest.metric === name) job.largest.growth -= weight;
   }
 }
 
 /** False if there is no such source. */
-function shrink(sources: Map<string, Source>, name: string): boolean {
+function shrink(sources: Map<string, Source>, name: string, weight: number): boolean {
   const source = sources.get(name);
-  if (source !== undefined && --source.growth <= 0) sources.delete(name);
-  return source !== undefined;
+  if (source === undefined) return false;
+  source.growth -= weight;
+  if (source.growth <= 0) sources.delete(name);
+  return true;
+}
+
+/** The labels of an ordinary series take up to twice as much. */
+const labelBytesPerWeight = 256;
+
+/** How many ordinary series take as much memory as this one. */
+export function seriesWeight({ flat }: Labels): number {
+  let bytes = 0;
+  for (const text of flat) bytes += text.length;
+  return Math.max(1, Math.floor(bytes / labelBytesPerWeight));
 }
 
 function ruleOf(labels: Labels): string {

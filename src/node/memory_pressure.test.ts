@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VirtualClock } from '../../lib/runtime/testing/index.ts';
-import { defaultBudgets } from '../memory_budgets.ts';
+import { VirtualClock } from '../lib/runtime/testing/index.ts';
+import { defaultBudgets } from './memory_budgets.ts';
 import { MemoryPressure } from './memory_pressure.ts';
 
 /** What a node with a limit of 100 bytes refuses after each reading. */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
-import { beginShrinking, type Clock } from '../../lib/base/index.ts';
+import { beginShrinking, type Capacity, type Clock } from '../lib/base/index.ts';
 
 const queryShare = 0.7;
 const seriesShare = 0.85;
@@ -58,7 +58,7 @@ export class MemoryPressure {
   readonly #process: ProcessMemory;
   /** The last reading. Its buffers include the freed ones that were still resident. */
   #last = { usedBytes: 0, bufferBytes: 0 };
-  #isLow = false;
+  #share = 0;
   #readAgainMs = Number.NEGATIVE_INFINITY;
   #collectAgainMs = Number.NEGATIVE_INFINITY;
 
@@ -95,12 +95,20 @@ export class MemoryPressure {
 
   /** Whether new series come out of the reserve. */
   isLow(): boolean {
+    return this.share >= seriesShare;
+  }
+
+  /** The share of the limit that is in use, by a recent reading. */
+  get share(): number {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#readAgainMs) {
       this.#readAgainMs = nowMs + readingMs;
-      this.#isLow = !this.#holds((usedBytes) => usedBytes < this.limitBytes * seriesShare);
+      this.#holds((usedBytes) => {
+        this.#share = usedBytes / this.limitBytes;
+        return this.#share < seriesShare;
+      });
     }
-    return this.#isLow;
+    return this.#share;
   }
 
   /** Collects garbage before it gives up. */
@@ -115,4 +123,24 @@ export class MemoryPressure {
     this.#collectAgainMs = startMs + (this.#clock.monotonicMs() - startMs) * collectionSpacing;
     return fits(this.#process.usedBytes());
   }
+}
+
+/** The bodies in flight may take a third of the memory that is free below `until`, since each is copied on its way. */
+const bodyShare = { min: 1 / 64, max: 1 / 8, until: 0.9, ofOne: 1 / 4 } as const;
+
+/** The memory for bodies in flight, in one of `threads`. A body beyond `bodyBytesMax` can never fit. */
+export function bodyMemory(
+  pressure: MemoryPressure | undefined,
+  threads = 1,
+): Capacity & { readonly bodyBytesMax: number } {
+  const limitBytes = pressure?.limitBytes ?? Number.POSITIVE_INFINITY;
+  const { min, max, until, ofOne } = bodyShare;
+  return {
+    bodyBytesMax: Math.floor(limitBytes * ofOne),
+    get size(): number {
+      return (
+        limitBytes * Math.max(min / threads, Math.min(max, (until - (pressure?.share ?? 0)) / 3 / threads))
+      );
+    },
+  };
 }

@@ -1,0 +1,116 @@
+/** Decides when a worker's scrapes are sent, and which jobs may take more memory. See docs/design/admission.md. */
+import {
+  type Capacity,
+  type Clock,
+  DelayWindow,
+  Entrance,
+  type EntranceObserver,
+  endOfTurn,
+  type Ticket,
+} from '../../lib/base/index.ts';
+
+export interface ScrapeMemory {
+  readonly bodies: Capacity & { readonly bodyBytesMax: number };
+  /** The node's limit, and the share of it that is in use. */
+  readonly use: { readonly limitBytes: number; readonly share: number };
+}
+
+const unlimited: ScrapeMemory = {
+  bodies: { size: Number.POSITIVE_INFINITY, bodyBytesMax: Number.POSITIVE_INFINITY },
+  use: { limitBytes: Number.POSITIVE_INFINITY, share: 0 },
+};
+
+/** A request takes about this much memory, and as much CPU as parsing a body of this size. */
+const requestBytes = 32 * 1024;
+/** A turn lasts until the target's actor has run again and the event loop has turned, which the responses of earlier scrapes delay. */
+const turnWindow = { targetMs: 50, min: 32 * requestBytes, max: 1_024 * requestBytes };
+/** A scrape keeps its place in the queue, so that all targets of an overloaded job are scraped equally often. */
+const waitMaxMs = 5 * 60_000;
+/** The share of the limit up to which a job may grow: the more it has grown lately, the sooner it is stopped. */
+const growthShare = { fast: 0.85, slow: 0.93 };
+/** A small job must be able to start, whatever fills the memory. */
+const growthBytesMin = 2 ** 20;
+const growthHalfLifeMs = 5 * 60_000;
+
+/** A scrape's memory. */
+export interface ScrapeTicket extends Ticket {
+  /** Ends its turn, so that a target that is slow to respond delays no other. */
+  sent(): void;
+}
+
+/** One job's way in. */
+export interface JobAdmission {
+  readonly job: string;
+  /** Gives the memory for a body of that size once the scrape may be sent. Rejects with OverloadError or the signal's reason. */
+  enter(bodyBytes: number, signal: AbortSignal): ScrapeTicket | Promise<ScrapeTicket>;
+  /** Whether the job may keep so many more bytes. `promisedBytes` were granted earlier, and are not in use yet. */
+  mayGrow(bytes: number, promisedBytes?: number): boolean;
+  /** Reports that a scrape was skipped, or a part of it refused. */
+  refused(bodyBytes: number): void;
+}
+
+export class ScrapeAdmission {
+  readonly bodyBytesMax: number;
+  readonly #clock: Clock;
+  readonly #observer: EntranceObserver | undefined;
+  readonly #use: ScrapeMemory['use'];
+  readonly #turns: Entrance;
+  readonly #bodies: Entrance;
+  #sentInTurn: Ticket[] = [];
+
+  constructor(clock: Clock, observer?: EntranceObserver, { bodies, use }: ScrapeMemory = unlimited) {
+    this.bodyBytesMax = bodies.bodyBytesMax;
+    this.#clock = clock;
+    this.#observer = observer;
+    this.#use = use;
+    this.#turns = new Entrance({ clock, observer, capacity: new DelayWindow(turnWindow) });
+    this.#bodies = new Entrance({ clock, observer, capacity: bodies });
+  }
+
+  ofJob(source: string): JobAdmission {
+    let growth = { bytes: 0, atMs: 0 };
+    return {
+      job: source,
+      enter: (bodyBytes, signal) => {
+        const work = { source, cost: requestBytes + bodyBytes };
+        const reserve = (turn: Ticket): ScrapeTicket | Promise<ScrapeTicket> => {
+          const memory = this.#bodies.tryEnter(work);
+          if (memory !== undefined) return this.#ticketOf(turn, memory);
+          this.#leaveAfterTurn(turn);
+          return this.#bodies.enter(work, waitMaxMs, signal).then((late) => this.#ticketOf(turn, late));
+        };
+        const turn = this.#turns.tryEnter(work);
+        return turn === undefined ? this.#turns.enter(work, waitMaxMs, signal).then(reserve) : reserve(turn);
+      },
+      mayGrow: (bytes, promisedBytes = 0) => {
+        const [{ limitBytes, share }, atMs] = [this.#use, this.#clock.monotonicMs()];
+        const grownBytes = growth.bytes * 0.5 ** ((atMs - growth.atMs) / growthHalfLifeMs);
+        const shareMax = Math.max(growthShare.fast, growthShare.slow - grownBytes / limitBytes);
+        if (grownBytes + bytes > growthBytesMin && share + (bytes + promisedBytes) / limitBytes > shareMax)
+          return false;
+        growth = { bytes: grownBytes + bytes, atMs };
+        return true;
+      },
+      refused: (bodyBytes) => this.#observer?.refused({ source, cost: requestBytes + bodyBytes }),
+    };
+  }
+
+  #ticketOf(turn: Ticket, { grow, resize, leave }: Ticket): ScrapeTicket {
+    return {
+      grow,
+      resize,
+      sent: () => this.#leaveAfterTurn(turn),
+      leave: () => {
+        turn.leave();
+        leave();
+      },
+    };
+  }
+
+  #leaveAfterTurn(turn: Ticket): void {
+    if (this.#sentInTurn.push(turn) > 1) return;
+    void endOfTurn(this.#clock).then(() => {
+      for (const sent of this.#sentInTurn.splice(0)) sent.leave();
+    });
+  }
+}

@@ -1,0 +1,44 @@
+/** How much work may be inside an entrance at once. */
+
+export interface Capacity {
+  /** In the unit of the work's cost. */
+  readonly size: number;
+  /** Work has been inside for so long. `isNeeded`: other work is waiting. */
+  observe?(cost: number, insideMs: number, isNeeded: boolean): void;
+  /** Nothing is inside or waiting. */
+  rest?(): void;
+}
+
+interface DelayLimits {
+  /** A class of work that tolerates less delay gives way to one that tolerates more. */
+  readonly targetMs: number;
+  /** Keeps the class from starving. */
+  readonly min: number;
+  readonly max: number;
+}
+
+/** The most that the size changes by while its contents are replaced once. */
+const gain = 0.5;
+
+/** Grows while work gets through within the target, and shrinks while it does not, like TCP's congestion window. */
+export class DelayWindow implements Capacity {
+  readonly #limits: DelayLimits;
+  size: number;
+
+  constructor(limits: DelayLimits) {
+    this.#limits = limits;
+    this.size = limits.min;
+  }
+
+  observe(cost: number, insideMs: number, isNeeded: boolean): void {
+    const { targetMs, min, max } = this.#limits;
+    const slack = Math.max(-1, 1 - insideMs / targetMs);
+    if (slack > 0 && !isNeeded) return;
+    this.size = Math.max(min, Math.min(max, this.size + Math.min(cost, this.size) * slack * gain));
+  }
+
+  /** The next burst may be of a more expensive kind. */
+  rest(): void {
+    this.size = this.#limits.min;
+  }
+}

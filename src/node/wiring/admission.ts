@@ -1,0 +1,48 @@
+/** The entrances of the control thread, apart from that of queries. docs/design/admission.md gives the reasons for their sizes. */
+import {
+  type Clock,
+  DelayWindow,
+  Entrance,
+  type Logger,
+  overloadReporter,
+  type Registry,
+  type WorkKind,
+} from '../../lib/base/index.ts';
+import type { RequestEntrances } from '../../server/api/index.ts';
+import { bodyMemory, MemoryPressure } from '../memory_pressure.ts';
+import type { WorkerSettings } from '../worker/start_worker.ts';
+
+export interface Entrances extends RequestEntrances {
+  /** In uncompressed bytes. */
+  readonly writes: Entrance;
+}
+
+const mebibyte = 2 ** 20;
+/** For work up to the size of the smallest window. */
+const stalledMs = 2_000;
+
+export function createEntrances(
+  { memoryLimitBytes, layout }: Pick<WorkerSettings, 'memoryLimitBytes' | 'layout'>,
+  deps: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
+): Entrances {
+  const { clock } = deps;
+  const memory = bodyMemory(
+    memoryLimitBytes === undefined ? undefined : new MemoryPressure(memoryLimitBytes, clock),
+  );
+  const timed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
+    new Entrance({
+      clock,
+      capacity: new DelayWindow({ targetMs, min, max: Math.min(16 * min, memory.bodyBytesMax / 16) }),
+      observer: overloadReporter(kind, deps),
+      stalledMs: (cost) => stalledMs * Math.max(1, cost / min),
+    });
+  const workers = Math.max(1, layout.workers);
+  return {
+    bodyBytesMax: memory.bodyBytesMax,
+    uploads: new Entrance({ clock, capacity: memory, observer: overloadReporter('uploads', deps) }),
+    alerts: timed('alerts', 500, mebibyte),
+    pushes: timed('pushes', 300, mebibyte),
+    writes: timed('writes', 300, 4 * mebibyte * workers),
+    transfers: timed('transfers', 100, 16 * mebibyte),
+  };
+}

@@ -1,0 +1,122 @@
+/**
+ * A request waits for the memory of its body before that is read, and for its turn only afterwards, so that a slow upload
+ * delays no other. One that cannot start in time gets 503, which senders retry.
+ */
+import { type Readable, Transform } from 'node:stream';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { type Entrance, OverloadError, type Ticket } from '../../lib/base/index.ts';
+import type { RouteAccess } from './access.ts';
+import { plainError } from './refusals.ts';
+import { consumerOf, retryAfterSeconds, whenOver } from './request_pool.ts';
+
+/** The requests that the control thread works on. Writes and queries wait in their backends, which know their cost. */
+type Queue = 'pushes' | 'alerts' | 'transfers';
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    queue?: Queue;
+  }
+}
+
+export interface RequestEntrances extends Readonly<Record<Queue, Entrance>> {
+  /** In bytes of memory. */
+  readonly uploads: Entrance;
+  /** A larger body can never fit. */
+  readonly bodyBytesMax: number;
+}
+
+/** Less than the default timeouts of OpenTelemetry's exporters and Prometheus' notifier, so that an admitted request still has a client. */
+export const admissionWaitMs = 8_000;
+/** Any request costs about as much as so many bytes of its body. */
+export const requestCost = 4_096;
+
+export const tooLargeText = (bytesMax: number): string =>
+  `the request exceeds ${bytesMax} bytes, a quarter of the node's memory limit; send smaller requests, or raise --memory.limit`;
+
+/** Route options. */
+export function queuedAs(
+  queue: Queue,
+  { config }: { readonly config: { readonly access: RouteAccess } },
+): { config: { access: RouteAccess; queue: Queue } } {
+  return { config: { ...config, queue } };
+}
+
+function refuse(reply: FastifyReply): void {
+  plainError(reply.header('retry-after', retryAfterSeconds), 503, new OverloadError('late').message);
+}
+
+/** Calls `admitted` unless the request is refused or its client has gone. It leaves when its response has ended. */
+function enter(
+  entrance: Entrance,
+  cost: number,
+  reply: FastifyReply,
+  admitted: (ticket: Ticket) => void,
+  refused: (reply: FastifyReply) => void,
+): void {
+  const work = { source: consumerOf(reply.request), cost };
+  const hold = (ticket: Ticket): void => {
+    whenOver(reply, ticket.leave);
+    admitted(ticket);
+  };
+  const ticket = entrance.tryEnter(work);
+  if (ticket !== undefined) hold(ticket);
+  else {
+    const gone = new AbortController();
+    whenOver(reply, () => gone.abort(null));
+    entrance
+      .enter(work, admissionWaitMs, gone.signal)
+      .then(hold, () => gone.signal.aborted || refused(reply));
+  }
+}
+
+/** Call after access control and before any route is added. */
+export function admitRequests(app: FastifyInstance, entrances: RequestEntrances): void {
+  const { uploads, bodyBytesMax } = entrances;
+  const refuseBody = (reply: FastifyReply, bytes = 0): void => {
+    if (bytes > bodyBytesMax) plainError(reply, 413, tooLargeText(bodyBytesMax));
+    else {
+      app.onPoolRefusal?.('request_bodies', consumerOf(reply.request));
+      refuse(reply);
+    }
+  };
+  /** A body without a length is charged as it arrives. */
+  const metered = (body: Readable, ticket: Ticket, reply: FastifyReply): Readable => {
+    let bytes = 0;
+    const transform: Transform['_transform'] = (chunk: Buffer, _encoding, next) => {
+      bytes += chunk.length;
+      if (bytes <= bodyBytesMax && ticket.grow(bytes)) return next(null, chunk);
+      if (!reply.sent) refuseBody(reply, bytes);
+      // Discards the rest of the body, so that the handler never sees a part of it.
+      body.unpipe().resume();
+    };
+    return body.pipe(new Transform({ transform }));
+  };
+  app.addHook('preParsing', (request, reply, body, done) => {
+    if (!hasBody(request)) return done(null, body);
+    // The client may have disconnected during authentication.
+    if (request.raw.destroyed) return done(new Error('the client closed the connection'));
+    const bytes = Number(request.headers['content-length'] ?? 0);
+    if (bytes > bodyBytesMax) return refuseBody(reply, bytes);
+    enter(
+      uploads,
+      bytes,
+      reply,
+      (ticket) => done(null, bytes > 0 ? body : metered(body, ticket, reply)),
+      refuseBody,
+    );
+  });
+  app.addHook('preHandler', ({ routeOptions, body }, reply, done) => {
+    const { queue } = routeOptions.config;
+    if (queue === undefined) return done();
+    enter(
+      entrances[queue],
+      requestCost + (body instanceof Uint8Array ? body.length : 0),
+      reply,
+      () => done(),
+      refuse,
+    );
+  });
+}
+
+const hasBody = ({ method, headers }: FastifyRequest): boolean =>
+  method !== 'GET' && method !== 'HEAD' && headers['content-length'] !== '0';
