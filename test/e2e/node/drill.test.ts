@@ -111,3 +111,10 @@ test('local --drill shows that a slow node, a slow disk and a cut link are named
   assert.match(cutLink, /Requests between node-\d and node-\d get no response.* is demoted/);
   assert.match(end, /\nPASSED\.\n$/);
 });
+
+test('local --drill shows that a flood of writes is slowed down, and loses nothing', async () => {
+  const words = ['local', `--base-port=${await freePortRange()}`, '--drill=flood'];
+  const { stdout } = await promisify(execFile)(process.execPath, [program, ...words, '--', '--workers=1']);
+  assert.match(stdout, /ended: [1-9]\d+ requests were accepted, \d+ got 503, and 0 failed/);
+  assert.match(stdout, /no change of leader\.\nPASSED\.\n$/);
+});

@@ -1,5 +1,5 @@
 /** The faults of `torchring local --drill`. One at a time: the cluster recovers before the next. */
-import { delay, repeat, systemClock } from '../../../lib/base/index.ts';
+import { delay, pause, repeat, systemClock } from '../../../lib/base/index.ts';
 import { ApiClient } from '../../client/api_client.ts';
 import { requestRecovery } from '../cluster/recover_command.ts';
 import type { DrillCluster } from './drill_cluster.ts';
@@ -34,6 +34,7 @@ export const allFaults = [
   'slow-node',
   'slow-disk',
   'cut-link',
+  'flood',
 ] as const;
 export type Fault = (typeof allFaults)[number];
 
@@ -108,6 +109,20 @@ const injectors: Readonly<Record<Fault, (scene: Scene) => Promise<void>>> = {
       for (const node of [leader, follower]) cluster.impair(node, {});
     };
   }),
+  async flood({ cluster: { urls }, tell, signal }) {
+    const { flood, floodSenders } = await import('../../../tools/drill/index.ts');
+    tell(`> Flooding the nodes with writes on ${floodSenders} connections`);
+    const senders = await Promise.all(
+      Array.from({ length: floodSenders }, (_, i) => ApiClient.open({ url: urls[i % urls.length] ?? '' })),
+    );
+    const end = new AbortController();
+    void pause(systemClock, sickMs, signal).then(() => end.abort());
+    const { accepted, refused, failed } = await flood(senders, systemClock, end.signal);
+    await Promise.all(senders.map((sender) => sender.close()));
+    tell(
+      `> The flood has ended: ${accepted} requests were accepted, ${refused} got 503, and ${failed} failed`,
+    );
+  },
 };
 
 /** `begin` returns the function that ends the fault. */
