@@ -17,6 +17,9 @@ const patternPerStep = 4;
 /** Compiling costs as much as matching this many characters. */
 const compileSteps = 200;
 
+/** A loop over alerts uses the same pattern each time. */
+const lastCompiled = new WeakMap<CallContext, { readonly pattern: string; readonly regex: RE2JS }>();
+
 function compile(pattern: string, text: string, context: CallContext): RE2JS {
   if (pattern.length > patternLengthMax) {
     throw new TemplateValueError(`regular expression is longer than ${patternLengthMax} characters`);
@@ -25,8 +28,12 @@ function compile(pattern: string, text: string, context: CallContext): RE2JS {
   if (regexStepsMax !== undefined && expandedSize(pattern) * (text.length + compileSteps) > regexStepsMax)
     throw new TemplateLimitError(`regular expression is too large for a text of ${text.length} characters`);
   context.charge(5 + pattern.length / patternPerStep);
+  const last = lastCompiled.get(context);
+  if (last?.pattern === pattern) return last.regex;
   try {
-    return re2().compile(pattern);
+    const regex = re2().compile(pattern);
+    lastCompiled.set(context, { pattern, regex });
+    return regex;
   } catch (cause) {
     throw new TemplateValueError(`error parsing regexp: ${errorText(cause)}`, { cause });
   }
