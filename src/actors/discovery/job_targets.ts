@@ -249,6 +249,7 @@ export class JobTargets {
       yield;
     }
     this.#groups = groups;
+    this.#byShard = undefined;
     for (const target of added) this.#renumber(target);
     for (const target of added) this.#count(target, 1);
     for (const target of removed) this.#count(target, -1);

@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { scrapeConfig, targetAt } from '../../collect/scrape/testing/fixtures.ts';
+import { JobTargets } from './job_targets.ts';
+import { nameOf } from './target_names.ts';
+
+test('a peer finds a target while it is listed and shared, also if it has asked before or during the update', () => {
+  const [config, job] = [scrapeConfig({}), new JobTargets()];
+  const [, shard, hash] = nameOf(config.jobName, targetAt('db:80', config), 4);
+  const group = { source: 's', labels: [], targets: [['__address__', 'db:80']] };
+  const found = [[], [group], [], [{ ...group, isLocal: true as const }]].map((groups) => {
+    for (const _ of job.update(groups, { config, shards: 4, nextId: () => 1 })) job.findShared(shard, hash);
+    return job.findShared(shard, hash) !== undefined;
+  });
+  assert.deepEqual(found, [false, true, false, false]);
+});
