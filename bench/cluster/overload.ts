@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import type { TestNode } from '../../test/harness/node.ts';
 import type { Figure } from '../figure.ts';
 import { chartOf, type Point } from './support/overload/chart.ts';
-import type { Load, LoadOutcome, LoadSpec } from './support/overload/load_thread.ts';
+import { type Load, type LoadOutcome, startLoad } from './support/overload/load.ts';
 import { type Requests, smallRequests } from './support/overload/others.ts';
 import { Programs } from './support/overload/programs.ts';
 import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
@@ -41,6 +41,8 @@ const out = setting('OUT');
 const recoveryMs = 15_000;
 /** A scrape, an evaluation and `group_wait`, and the delay that is allowed. */
 const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
+/** These report a refusal for some minutes after it. */
+const pastRefusal = /^(pool_full|series_refused):/;
 const disruption = /Removed a lagging replica|demot|worker crashed/i;
 
 export default async function* overload(): AsyncGenerator<Figure> {
@@ -71,15 +73,8 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     await programs.servers[0]?.waitFor('scrapes all targets', () => !outside.scrapes.includes(0));
     const nodes = programs.nodes.all;
     const urls = programs.servers.map(({ url }) => url);
-    const workerData: LoadSpec = {
-      load,
-      urls,
-      targetsFile: programs.targetsFile,
-      durationMs: seconds * 1000,
-    };
     const disruptedBefore = await disruptions(nodes);
-    thread = new Worker(new URL('./support/overload/load_thread.ts', import.meta.url), { workerData });
-    await once(thread, 'message');
+    thread = await startLoad({ load, urls, targetsFile: programs.targetsFile, durationMs: seconds * 1000 });
 
     outside.scrapes.fill(0);
     const requests = smallRequests(urls, targetCount, seconds);
@@ -166,7 +161,7 @@ async function* statusFigures(
   disruptedBefore: number,
   during: readonly string[],
 ): AsyncGenerator<Figure> {
-  const after = await problems(nodes);
+  const after = (await problems(nodes)).filter((problem) => !pastRefusal.test(problem));
   yield {
     figure: 'elections, demotions, evictions',
     value: (await disruptions(nodes)) - disruptedBefore,

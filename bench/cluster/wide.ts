@@ -2,7 +2,10 @@
  * Remote write into 3 and into 24 nodes in three zones, with 128 shards and 120,000 series. Concurrent senders take the nodes
  * in turn, and every request reaches nearly every shard. Then one zone is killed while they write. The benchmark fails unless
  * every sample can be read afterwards. TORCHRING_BENCH_NODES gives other sizes, separated by commas.
+ * With TORCHRING_BENCH_ROWS=saturated, 1,000 connections send without a pause instead.
  */
+
+import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +15,7 @@ import { send, sendInTurn } from '../peers/measure.ts';
 import type { PeerProcess } from '../peers/process.ts';
 import { bodies } from '../peers/requests.ts';
 import { BenchCluster } from './support/bench_cluster.ts';
+import { type LoadOutcome, startLoad } from './support/overload/load.ts';
 import { assertStored, scatteredWrites, senders } from './support/scattered_writes.ts';
 
 const series = 120_000;
@@ -20,6 +24,8 @@ const zones = 3;
 const rounds = { warmUp: 6, measured: 6, loss: 1 };
 const idleMs = 10_000;
 const retry = { pauseMs: 500, forMs: 180_000 };
+const isSaturated = process.env['TORCHRING_BENCH_ROWS'] === 'saturated';
+const saturatedMs = 45_000;
 const sizes = (process.env['TORCHRING_BENCH_NODES'] ?? '3,24').split(',').map(Number);
 
 export default async function* wide(): AsyncGenerator<Figure> {
@@ -28,7 +34,8 @@ export default async function* wide(): AsyncGenerator<Figure> {
     let cluster: BenchCluster | undefined;
     try {
       cluster = await BenchCluster.start({ directory, nodes, copies: 2, shards, zones });
-      for await (const row of measure(cluster)) yield { ...row, figure: `${nodes} nodes: ${row.figure}` };
+      for await (const row of isSaturated ? saturate(cluster, directory) : measure(cluster))
+        yield { ...row, figure: `${nodes} nodes: ${row.figure}` };
     } finally {
       await Promise.all(cluster?.nodes.map((node) => node.kill()) ?? []);
       await rm(directory, { recursive: true, force: true });
@@ -66,6 +73,31 @@ async function* measure(cluster: BenchCluster): AsyncGenerator<Figure> {
   yield { figure: 'slowest write as a zone is lost', value: loss.slowestMs / 1000, unit: 's' };
   yield { figure: 'retried as a zone is lost', value: loss.retries, unit: 'requests' };
   await assertStored(survivors, series * allRounds);
+}
+
+/** The second half counts, when the nodes know all series. */
+async function* saturate(cluster: BenchCluster, directory: string): AsyncGenerator<Figure> {
+  const load = { kind: 'writes', connections: 1_000, samples: 2_000, pauseMs: 0 } as const;
+  const urls = cluster.nodes.map(({ url }) => url);
+  const thread = await startLoad({
+    load,
+    urls,
+    targetsFile: join(directory, 'load.json'),
+    durationMs: 3 * saturatedMs,
+  });
+  const reading = async (): Promise<readonly [number, number]> => {
+    await sleep(saturatedMs);
+    thread.postMessage('report');
+    const [{ done }] = (await once(thread, 'message')) as [LoadOutcome];
+    return [cluster.cpuSeconds, done];
+  };
+  const [[cpuBefore, before], [cpuAfter, after]] = [await reading(), await reading()];
+  await thread.terminate();
+  yield {
+    figure: 'CPU for 2,000 samples, saturated',
+    value: ((cpuAfter - cpuBefore) * 1000 * load.samples) / (after - before),
+    unit: 'ms',
+  };
 }
 
 /** Retries as Prometheus does. No request overtakes one of the round before. */

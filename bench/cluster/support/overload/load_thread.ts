@@ -1,4 +1,5 @@
-/** Makes one load, in its own thread, so that it does not delay the clients that are measured. */
+/** The thread of a load. */
+
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
@@ -7,35 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Backlog } from './backlog.ts';
-
-export type Load =
-  | {
-      readonly kind: 'writes';
-      readonly connections: number;
-      readonly samples: number;
-      readonly pauseMs: number;
-    }
-  | {
-      readonly kind: 'targets';
-      readonly targets: number;
-      readonly series: number;
-      readonly labelBytes: number;
-    }
-  | { readonly kind: 'graphs'; readonly clients: number };
-
-export interface LoadSpec {
-  readonly load: Load;
-  readonly urls: readonly string[];
-  readonly targetsFile: string;
-  readonly durationMs: number;
-}
-
-export interface LoadOutcome {
-  /** Samples, scrapes or graphs, within the duration. */
-  done: number;
-  /** By status; 0 stands for no response. */
-  readonly responses: Record<number, number>;
-}
+import type { Load, LoadOutcome, LoadSpec } from './load.ts';
 
 const backlogSeries = 200_000;
 const graphSeries = 100_000;
@@ -150,7 +123,7 @@ const start =
   load.kind === 'writes' ? writes(load) : await (load.kind === 'targets' ? targets(load) : graphs(load));
 endMs = Date.now() + durationMs;
 start();
-parentPort?.postMessage('started');
+parentPort?.on('message', () => parentPort?.postMessage(outcome)).postMessage('started');
 await sleep(durationMs);
 discover([]);
 parentPort?.postMessage(outcome);

@@ -1,0 +1,39 @@
+/** A load, which runs in its own thread so that it does not delay the clients that are measured. */
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+
+export type Load =
+  | {
+      readonly kind: 'writes';
+      readonly connections: number;
+      readonly samples: number;
+      readonly pauseMs: number;
+    }
+  | {
+      readonly kind: 'targets';
+      readonly targets: number;
+      readonly series: number;
+      readonly labelBytes: number;
+    }
+  | { readonly kind: 'graphs'; readonly clients: number };
+
+export interface LoadSpec {
+  readonly load: Load;
+  readonly urls: readonly string[];
+  readonly targetsFile: string;
+  readonly durationMs: number;
+}
+
+export interface LoadOutcome {
+  /** Samples, scrapes or graphs, within the duration. */
+  done: number;
+  /** By status; 0 stands for no response. */
+  readonly responses: Record<number, number>;
+}
+
+/** Resolves once the load has begun. The thread posts its outcome at the end, and in response to any message. */
+export async function startLoad(workerData: LoadSpec): Promise<Worker> {
+  const thread = new Worker(new URL('./load_thread.ts', import.meta.url), { workerData });
+  await once(thread, 'message');
+  return thread;
+}
