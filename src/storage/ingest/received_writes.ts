@@ -73,6 +73,7 @@ export class ReceivedWrites {
       routedAtDeletion,
     };
     const outcome = await this.#router.own.append(hosted, own, request.deadlineMs);
+    if (outcome.limited > 0) received.limited?.(outcome.limited);
     // After a failure, the shard may still read the batch.
     received.release?.();
     return outcome;

@@ -127,3 +127,12 @@ test('the receiver ends a stream that keeps defining the same series under new I
   sent.end(shard, 1);
   send(2);
 });
+
+test('the receiver ends a stream whose series it keeps refusing, and so frees their labels', () => {
+  const [sent, received] = [new SentBatches(1, clock), new ReceivedBatches(clock)];
+  const read = (name: string) =>
+    received.read(shard, sent.encode(shard, steady([name.repeat(300_000)])(1)).bytes);
+  for (const name of 'abc') read(name);
+  for (const name of 'de') read(name).limited?.(1);
+  assert.throws(() => read('f'), isUnknown);
+});

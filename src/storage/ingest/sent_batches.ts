@@ -29,6 +29,8 @@ const sweepMs = 60_000;
 /** The receiver ends a stream that has defined more IDs than this, to free those that are no longer used. */
 const idsPerSeriesMax = 8;
 const spareIds = 1 << 16;
+/** It also ends one that has brought so many bytes of refused series, whose labels it would keep. */
+const refusedBytesMax = { min: 1 << 19, perSeries: 20 };
 
 /** See RouteOptions. */
 interface Origin {
@@ -100,12 +102,15 @@ export interface ReceivedBatch extends Origin, Partial<Pick<ReplicaBatch, 'encod
   readonly batch: WriteBatch;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
+  /** Call with the number of its samples that a limit has refused. */
+  readonly limited?: (samples: number) => void;
 }
 
 interface IncomingStream {
   readonly number: number;
   readonly batches: ReplicaBatches;
   usedMs: number;
+  refusedBytes: number;
 }
 
 /** The owner's side, for the shards of one worker. */
@@ -134,7 +139,7 @@ export class ReceivedBatches {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(key);
     if (begins && (stream === undefined || stream.number < number)) {
-      stream = { number, batches: new ReplicaBatches(), usedMs: nowMs };
+      stream = { number, batches: new ReplicaBatches(), usedMs: nowMs, refusedBytes: 0 };
       this.#streams.set(key, stream);
       this.#sweep(nowMs);
     }
@@ -148,6 +153,7 @@ export class ReceivedBatches {
         batch,
         encoded,
         release,
+        limited: (samples) => this.#noteRefused(key, (bytes.length * samples) / batch.refs.length),
         isRepeated: (flags & repeatedFlag) !== 0,
         hasSenders: (flags & sendersFlag) !== 0,
         isRuleResult: (flags & ruleResultFlag) !== 0,
@@ -157,6 +163,17 @@ export class ReceivedBatches {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;
       throw unknownStream(shard, cause);
     }
+  }
+
+  #noteRefused(key: number, bytes: number): void {
+    const stream = this.#streams.get(key);
+    if (stream === undefined) return;
+    stream.refusedBytes += bytes;
+    if (
+      stream.refusedBytes >
+      Math.max(refusedBytesMax.min, stream.batches.seriesCount * refusedBytesMax.perSeries)
+    )
+      this.#streams.delete(key);
   }
 
   #sweep(nowMs: number): void {
