@@ -9,6 +9,7 @@ import {
   beginShrinking,
   type Clock,
   errorText,
+  inSlices,
   type Logger,
   Pace,
   type Registry,
@@ -217,12 +218,10 @@ export class TargetAssigner {
         const { config, found } = job;
         const startMs = clock.monotonicMs();
         const placing = { config, shards: this.#owned.length, nextId: () => ++this.#lastId };
-        const steps = job.targets.update(found.groups, placing);
-        let step = steps.next();
-        for (; !step.done; step = steps.next()) if (pace.due) await pace.pause();
+        const changes = await inSlices(job.targets.update(found.groups, placing), pace);
         if (this.#jobs.get(job.name) !== job) continue;
-        this.#send(job, step.value, found.isComplete);
-        this.#count(job, step.value, clock.monotonicMs() - startMs);
+        this.#send(job, changes, found.isComplete);
+        this.#count(job, changes, clock.monotonicMs() - startMs);
       }
     } finally {
       this.#isUpdating = false;

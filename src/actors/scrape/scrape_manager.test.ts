@@ -5,7 +5,7 @@ import { singleEntry } from '../../cluster/index.ts';
 import { type HttpClient, ScrapeError } from '../../collect/scrape/index.ts';
 import { batchLines, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
 import type { Staleness, WriterSpec } from '../../collect/staleness/index.ts';
-import { seededRandom } from '../../lib/base/index.ts';
+import { Problems, seededRandom } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { emptyOutcome, Router } from '../../storage/ingest/index.ts';
@@ -60,6 +60,7 @@ class World {
       return { wrote, close };
     },
   } as unknown as Staleness;
+  readonly use = { limitBytes: 1e9, share: 0 };
   readonly manager = new ScrapeManager(this.view, this.#hosted, this.router, {
     system: this.world.system,
     clock: this.scheduler.clock,
@@ -71,6 +72,7 @@ class World {
     control: {} as never,
     version: '0',
     clusterName: 'c',
+    scrapeMemory: { use: this.use, bodies: { size: 1e8, bodyBytesMax: 1e8 } },
     createClient: async () => this.#client(),
   });
   readonly startMs = this.scheduler.clock.nowMs();
@@ -369,4 +371,23 @@ test('what is discovered of a target is shown anew without a new start', async (
   const [target] = world.manager.activeTargets() as unknown as { discoveredLabels: Record<string, string> }[];
   assert.equal(target?.discoveredLabels['__meta_zone'], 'z');
   assert.equal(world.world.system.paths.length, 1);
+});
+
+test('targets that there is no memory for are named in the status, and start when there is room', async () => {
+  const world = new World();
+  const problems = () =>
+    Problems.of(world.registry)
+      .list()
+      .filter(({ severity }) => severity === 'error')
+      .map(({ message }) => message);
+  world.use.share = 0.95;
+  await world.begin(...Array.from({ length: 100 }, (_, i) => `t:${i}`));
+  world.manager.synced({ shards: [0], incompleteJobs: [] });
+  assert.equal(world.manager.activeTargets().length, 32);
+  assert.match(String(problems()), /68 of the targets of job "j" cannot be scraped/);
+  assert.equal(world.staleness.hasAllTargets('j', 0), false);
+  world.use.share = 0.5;
+  await world.run(2 * intervalMs);
+  assert.equal(world.manager.activeTargets().filter(({ health }) => health === 'up').length, 100);
+  assert.deepEqual([problems(), world.staleness.hasAllTargets('j', 0)], [[], true]);
 });

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { Registry } from 'prom-client';
+import { stringify } from 'yaml';
 import { seededRandom, silentLogger, systemClock } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { expandGlob, matchesWildcard } from './glob.ts';
@@ -224,4 +225,31 @@ test('wildcards match whole names, element by element', async (context) => {
     join(directory, 'p1', 'x.yml'),
     join(directory, 'p2', 'x.yml'),
   ]);
+});
+
+test('a list that is read in pieces has all its groups, and its errors have their true place', () => {
+  for (const note of ['plain', '},{', 'a\n- b\n']) {
+    const groups = Array.from({ length: 600 }, (_, i) => ({
+      targets: [`host-${i}.example.org:9100`],
+      labels: { note },
+    }));
+    const texts = {
+      json: JSON.stringify(groups, undefined, note.length % 3),
+      yaml: `---\n${stringify(groups)}`,
+    };
+    for (const syntax of ['json', 'yaml'] as const) {
+      const read = parseGroupList(texts[syntax], syntax).map(({ targets, labels }) => ({
+        targets: targets.map((one) => one.get('__address__')),
+        labels: { ...labels },
+      }));
+      assert.deepEqual(read, groups);
+    }
+    assert.throws(
+      () => parseGroupList(JSON.stringify([...groups, { target: [] }]), 'json'),
+      /target group 600:/,
+    );
+  }
+  const long = `- &first {targets: [a]}\n${'- targets: [host.example.org]\n'.repeat(600)}`;
+  assert.equal(parseGroupList(`${long}- *first\n`, 'yaml').length, 602);
+  assert.throws(() => parseGroupList(`${long}- target: []\n`, 'yaml'), /line 602,/);
 });

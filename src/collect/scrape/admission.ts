@@ -6,13 +6,13 @@ import {
   Entrance,
   type EntranceObserver,
   endOfTurn,
+  type MemoryUse,
   type Ticket,
 } from '../../lib/base/index.ts';
 
 export interface ScrapeMemory {
   readonly bodies: Capacity & { readonly bodyBytesMax: number };
-  /** The node's limit, and the share of it that is in use. */
-  readonly use: { readonly limitBytes: number; readonly share: number };
+  readonly use: MemoryUse;
 }
 
 const unlimited: ScrapeMemory = {
@@ -53,7 +53,7 @@ export class ScrapeAdmission {
   readonly bodyBytesMax: number;
   readonly #clock: Clock;
   readonly #observer: EntranceObserver | undefined;
-  readonly #use: ScrapeMemory['use'];
+  readonly #use: MemoryUse;
   readonly #turns: Entrance;
   readonly #bodies: Entrance;
   #sentInTurn: Ticket[] = [];

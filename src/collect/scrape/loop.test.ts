@@ -342,3 +342,26 @@ test('a large exposition yields to the event loop, and can be cancelled between 
   callOff.abort(new Error('gone'));
   await Promise.all([assert.rejects(cut, /gone/), goOn()]);
 });
+
+test('without memory for new series the known ones are stored, and the new ones follow when there is room', async () => {
+  for (const convertClassicHistogramsToNhcb of [false, true]) {
+    let hasRoom = true;
+    const client = clientOf(['a 1\n', ...Array(5).fill('b 2\na 1\nc 3\n')]);
+    const loop = await loopOver('h:1', scrapeConfig({ convertClassicHistogramsToNhcb }), {
+      client,
+      mayGrow: () => hasRoom,
+    });
+    await loop.scrape(1);
+    hasRoom = false;
+    for (const timeMs of [2, 3, 4, 5]) {
+      const result = await loop.scrape(timeMs);
+      assert.deepEqual(
+        [samples(result), result.health, result.growth],
+        [[`a 1 @${timeMs}`], 'up', { bytes: 0, refused: 2, metric: 'b' }],
+      );
+    }
+    assert.equal(loop.cachedSpellings, 1);
+    hasRoom = true;
+    assert.deepEqual(samples(await loop.scrape(6)), ['b 2 @6', 'a 1 @6', 'c 3 @6']);
+  }
+});
