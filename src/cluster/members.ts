@@ -6,7 +6,7 @@ import type { Member, MemberMeta } from './gossip/types.ts';
 import type { Membership } from './membership.ts';
 import type { UnlistedData } from './unlisted_data.ts';
 
-type Announcement = Partial<Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping'>>;
+type Announcement = Partial<Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow'>>;
 
 export class Members {
   readonly #gossip: Membership;

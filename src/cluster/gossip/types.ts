@@ -34,6 +34,8 @@ export interface MemberMeta {
   readonly isDiskFull?: boolean;
   /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
   readonly isStopping?: boolean;
+  /** It is close to its memory limit, so the owners of its replicas ration new series. */
+  readonly isMemoryLow?: boolean;
   /** It is replaying its WAL. Only in claims with the state `left`, which the node repeats until it has started. */
   readonly isStarting?: boolean;
   /** It has no shard table, as with a new disk, so it can do no work until the cluster has a quorum. */

@@ -25,6 +25,7 @@ import { shardsMax } from '../ring/split.ts';
 const textLengthMax = 512;
 const holdVersion = 'hold-version';
 const starting = 'starting';
+const memoryLow = 'memory-low';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -68,6 +69,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     capabilities: [
       ...(meta.holdsVersion === true ? [holdVersion] : []),
       ...(meta.isStarting === true ? [starting] : []),
+      ...(meta.isMemoryLow === true ? [memoryLow] : []),
     ],
   };
 }
@@ -175,6 +177,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.isStopping ? { isStopping: true } : {}),
     ...(wire.capabilities.includes(holdVersion) ? { holdsVersion: true } : {}),
     ...(wire.capabilities.includes(starting) ? { isStarting: true } : {}),
+    ...(wire.capabilities.includes(memoryLow) ? { isMemoryLow: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
     streamPorts,

@@ -1,4 +1,4 @@
-export { type Capacity, DelayWindow } from './admission/capacity.ts';
+export { type Capacity, DelayWindow, type MemoryUse } from './admission/capacity.ts';
 export { Entrance, type EntranceObserver, OverloadError, type Ticket } from './admission/entrance.ts';
 export { overloadReporter, type WorkKind } from './admission/overload_report.ts';
 export { AssertionError, assert } from './assert.ts';

@@ -202,6 +202,15 @@ export const problemKinds = {
     title: 'New series refused',
     remedy: 'Drop the metric or label that the message names, or raise the limit that it names.',
   },
+  memory_headroom_low: {
+    title: 'No memory for a lost node',
+    remedy: 'Add memory or nodes, or drop series, before a node is lost.',
+  },
+  replicas_refused: {
+    title: 'No memory for replicas',
+    remedy:
+      'Start the lost node again, or add memory or nodes. The node takes the replicas as soon as they fit.',
+  },
   overloaded: {
     title: 'Overloaded',
     remedy:

@@ -31,6 +31,12 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     demoted: cluster.health.excluded,
     unreachable: unreachableFrom(self, cluster.health.records),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
+    isFollowerMemoryLow: live.some(
+      ({ meta: { id, isMemoryLow } }) =>
+        isMemoryLow &&
+        id !== self &&
+        table.shards.some(({ owner, inSync }) => owner === self && inSync.includes(id)),
+    ),
     unlisted: unlisted.map(({ meta }) => meta.id),
     version: cluster.members.version,
     policy: inForce?.policy,

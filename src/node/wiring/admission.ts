@@ -8,8 +8,8 @@ import {
   type Registry,
   type WorkKind,
 } from '../../lib/base/index.ts';
-import type { RequestEntrances } from '../../server/api/index.ts';
-import { bodyMemory, MemoryPressure } from '../memory_pressure.ts';
+import { type RequestEntrances, requestCost } from '../../server/api/index.ts';
+import { bodyMemory, type MemoryPressure } from '../memory_pressure.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 
 export interface Entrances extends RequestEntrances {
@@ -22,13 +22,12 @@ const mebibyte = 2 ** 20;
 const stalledMs = 2_000;
 
 export function createEntrances(
-  { memoryLimitBytes, layout }: Pick<WorkerSettings, 'memoryLimitBytes' | 'layout'>,
+  { layout }: Pick<WorkerSettings, 'layout'>,
   deps: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
+  pressure?: MemoryPressure,
 ): Entrances {
   const { clock } = deps;
-  const memory = bodyMemory(
-    memoryLimitBytes === undefined ? undefined : new MemoryPressure(memoryLimitBytes, clock),
-  );
+  const memory = bodyMemory(pressure);
   const timed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
     new Entrance({
       clock,
@@ -43,6 +42,7 @@ export function createEntrances(
     alerts: timed('alerts', 500, mebibyte),
     pushes: timed('pushes', 300, mebibyte),
     writes: timed('writes', 300, 4 * mebibyte * workers),
+    federations: timed('federations', 500, 4 * requestCost),
     transfers: timed('transfers', 100, 16 * mebibyte),
   };
 }

@@ -20,6 +20,7 @@ import type { ResourceUse } from '../../services/health/index.ts';
 import { QueryLog } from '../../services/usage/index.ts';
 import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
+import { MemoryPressure } from '../memory_pressure.ts';
 import { version } from '../version.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 import { createEntrances, type Entrances } from './admission.ts';
@@ -40,6 +41,8 @@ export interface NodeContext extends Environment {
   readonly clock: NodeClock;
   readonly system: ActorSystem;
   readonly workers: LocalWorkers;
+  /** Undefined without a memory limit. */
+  readonly memory: MemoryPressure | undefined;
   readonly entrances: Entrances;
   readonly discoveryDeps: DiscoveryDeps;
   readonly queryMetrics: QueryMetrics;
@@ -74,13 +77,18 @@ export function createContext(environment: Environment): NodeContext {
   const { flags, settings, random, log, registry } = environment;
   const clock = new NodeClock(environment.clock);
   const deps = { clock, random, log, registry };
+  const memory =
+    settings.memoryLimitBytes === undefined
+      ? undefined
+      : new MemoryPressure(settings.memoryLimitBytes, clock);
   const queryMetrics = new QueryMetrics(registry, flags.queryMaxConcurrency);
   return {
     ...environment,
     clock,
     system: new ActorSystem({ ...deps, name: 'control' }),
     workers: new LocalWorkers(settings.layout, environment.openPorts),
-    entrances: createEntrances(settings, deps),
+    memory,
+    entrances: createEntrances(settings, deps, memory),
     discoveryDeps: { clock, random, log, version, metrics: createDiscoveryMetrics(registry) },
     queryMetrics,
     queryLog: new QueryLog({ ...deps, metrics: queryMetrics }),

@@ -23,6 +23,7 @@ import { wireDashboards } from './dashboards.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
 import { wireHealth } from './health.ts';
+import { wireMemory } from './memory.ts';
 import { wireMonitors } from './monitors.ts';
 import { wirePolicy } from './policy.ts';
 import { wirePushgateway } from './pushgateway.ts';
@@ -74,6 +75,7 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   });
   cluster.peers.handle(peerHandlers({ ...context, ...services }));
   wireMonitors(context);
+  wireMemory(context);
   exchangeSplits(context);
   const applier = new ConfigApplier(
     {

@@ -1,4 +1,5 @@
 /** A worker's checks against the node's memory limit and the policy's series limits, and how they are reported. */
+
 import type { ScrapeMemory } from '../../collect/scrape/index.ts';
 import {
   type Clock,
@@ -10,6 +11,8 @@ import {
   type Registry,
   refusalReporter,
 } from '../../lib/base/index.ts';
+import { ReplicaRoom } from '../../storage/replication/index.ts';
+import type { ClusterView } from '../../storage/shards/index.ts';
 import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
 import { bodyMemory, MemoryPressure } from '../memory_pressure.ts';
 
@@ -17,6 +20,7 @@ interface MemoryGuard {
   readonly quotas: SeriesQuotas;
   readonly hasRoom: (moreBytes: number, isEssential: boolean) => boolean;
   readonly scrapeMemory?: ScrapeMemory;
+  readonly room?: ReplicaRoom;
   readonly reserve?: SeriesReserve;
 }
 
@@ -32,6 +36,7 @@ const logIntervalMs = 60_000;
 
 export function guardMemory(
   workerIndex: number,
+  view: ClusterView,
   { memoryLimitBytes: limitBytes, layout }: MemorySettings,
   { clock, log, registry }: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
 ): MemoryGuard {
@@ -66,6 +71,8 @@ export function guardMemory(
   const reserve = new SeriesReserve({
     clock,
     series: Math.ceil((limitBytes * reserveShare) / seriesBytes / layout.workers),
+    use: pressure,
+    isFollowerLow: () => view.state.isFollowerMemoryLow === true,
     isMemoryLow: () => {
       const isLow = pressure.isLow();
       if (isLow && clock.monotonicMs() >= logAgainMs) {
@@ -76,7 +83,10 @@ export function guardMemory(
     },
   });
   reportRefusals(reserve, registry);
+  const room = new ReplicaRoom(view, pressure, layout.workers);
+  Problems.of(registry).watch(() => room.problems());
   return {
+    room,
     hasRoom: (moreBytes, isEssential) => {
       const hasRoom = isEssential ? pressure.hasRoomForRule(moreBytes) : pressure.hasRoomForQuery(moreBytes);
       if (!hasRoom) refusedQueries.inc();

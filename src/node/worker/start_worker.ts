@@ -72,6 +72,7 @@ import {
   Handoff,
   handleReplicationCalls,
   Moves,
+  type ReplicaRoom,
   Replication,
   startRepair,
 } from '../../storage/replication/index.ts';
@@ -184,7 +185,12 @@ export async function startWorker(
   const control = thread.remoteRef<ControlMessage>(`/${controlName}`);
   const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
-  const { hasRoom, reserve, quotas, scrapeMemory } = guardMemory(index, settings, { clock, log, registry });
+  const view = new ClusterView(nodeId, layout.shards, clock);
+  const { hasRoom, room, reserve, quotas, scrapeMemory } = guardMemory(index, view, settings, {
+    clock,
+    log,
+    registry,
+  });
   const hosted = await HostedShards.open(
     { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
     { clock, log, registry },
@@ -195,7 +201,6 @@ export async function startWorker(
     void control.tellWhenRoom({ type: 'gapFound', gap }).catch(() => undefined);
   const commitGap = (gap: KnownGap) => callThread(control, commitGapCall, gap);
   const shared = { calls, control, clock, random, log, registry, tracer, reportGap, commitGap };
-  const view = new ClusterView(nodeId, layout.shards, clock);
   const bucket = await WorkerBucket.open(index, settings, { ...deps, ...shared, view, hosted });
   const connections = new WorkerConnections(view, {
     ...deps,
@@ -238,7 +243,7 @@ export async function startWorker(
       parts.repair.losses.whenServing(() => parts.deletionFence.pass(read)),
     ...shared,
   };
-  const serve: Serve = servePeers({ ...parts, peers, engine });
+  const serve: Serve = servePeers({ ...parts, room, peers, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
@@ -300,6 +305,7 @@ function servePeers(
   parts: Parts & {
     readonly control: ActorRef<ControlMessage>;
     readonly peers: PeerChannel;
+    readonly room: ReplicaRoom | undefined;
     readonly engine: Engine;
   },
 ): Serve {

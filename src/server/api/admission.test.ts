@@ -15,7 +15,14 @@ async function serve(context: TestContext, work: Promise<void> = Promise.resolve
   const clock = new VirtualClock();
   const uploads = new Entrance({ clock, capacity: { size: 100 } });
   const pushes = new Entrance({ clock, capacity: { size: 5_000 } });
-  admitRequests(app, { uploads, pushes, alerts: pushes, transfers: pushes, bodyBytesMax: 80 });
+  admitRequests(app, {
+    uploads,
+    pushes,
+    alerts: pushes,
+    transfers: pushes,
+    federations: pushes,
+    bodyBytesMax: 80,
+  });
   const handled: unknown[] = [];
   app.post(
     '/',

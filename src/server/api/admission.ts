@@ -9,8 +9,8 @@ import type { RouteAccess } from './access.ts';
 import { plainError } from './refusals.ts';
 import { consumerOf, retryAfterSeconds, whenOver } from './request_pool.ts';
 
-/** The requests that the control thread works on. Writes and queries wait in their backends, which know their cost. */
-type Queue = 'pushes' | 'alerts' | 'transfers';
+/** Writes and queries wait in their backends, which know their cost. */
+type Queue = 'pushes' | 'alerts' | 'transfers' | 'federations';
 
 declare module 'fastify' {
   interface FastifyContextConfig {

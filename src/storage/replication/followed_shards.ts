@@ -1,8 +1,10 @@
 /** Passes the frames from other nodes to this worker's ShardActors, unless they come from a former owner. */
+
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { warnUnstored } from './block_receiver.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
+import type { ReplicaRoom } from './replica_room.ts';
 import type { Replication } from './replication.ts';
 import { emptyReplica, type Probe, type ProbeResult, respondToProbes } from './sync/probe.ts';
 
@@ -20,6 +22,7 @@ type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'isDividing' | 
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
+  readonly room?: ReplicaRoom | undefined;
   readonly replication: Pick<Replication, 'actors' | 'running'>;
 }
 
@@ -76,7 +79,8 @@ export class FollowedShards {
       // Nodes that start together compare before either adopts the table of a split.
       const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
       if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
-      if (purpose !== 'handoff' && !hosted.hasData(shard)) return emptyReplica;
+      if (purpose !== 'handoff' && !hosted.hasData(shard))
+        return purpose === 'follow' && this.#deps.room?.accepts(shard) === false ? undefined : emptyReplica;
       await hosted.host(shard);
       const actor = this.#deps.replication.actors.get(shard);
       return actor?.ask<ProbeResult>((replyTo) => ({ type: 'probe', probe, replyTo }), responseDeadlineMs);

@@ -64,6 +64,8 @@ export class ReplicaPeer {
   #waiting: Followed[] = [];
   /** The followers that have a catch-up slot, and whether each is sent the whole shard. */
   readonly #catchingUp = new Map<Follower, boolean>();
+  /** A catch-up that has failed goes behind the others, or shards that the node refuses would keep all slots. */
+  readonly #failedMs = new WeakMap<Follower, number>();
   #probes: { readonly list: Probe[]; readonly results: Promise<Map<number, ProbeResult>> } | undefined;
   #roundSinceMs: number | undefined;
   /** What the current round of catch-ups has sent. */
@@ -144,7 +146,10 @@ export class ReplicaPeer {
     }
     const lagging = isUp ? followed.filter(({ state, follower }) => needsSync(state, follower)) : [];
     this.#waiting = lagging.filter(({ follower }) => !this.#catchingUp.has(follower));
-    this.#waiting.sort((a, b) => b.state.entry.inSync.length - a.state.entry.inSync.length);
+    const failedMs = ({ follower }: Followed): number => this.#failedMs.get(follower) ?? 0;
+    this.#waiting.sort(
+      (a, b) => failedMs(b) - failedMs(a) || b.state.entry.inSync.length - a.state.entry.inSync.length,
+    );
     this.#startCatchUps();
   }
 
@@ -204,6 +209,8 @@ export class ReplicaPeer {
   endSync(follower: Follower, isDone: boolean): void {
     const isWholeShard = this.#catchingUp.get(follower);
     this.#catchingUp.delete(follower);
+    if (isDone) this.#failedMs.delete(follower);
+    else this.#failedMs.set(follower, this.clock.monotonicMs());
     if (!isDone || isWholeShard === undefined) return;
     this.#copied[isWholeShard ? 'wholeShards' : 'resumedShards']++;
     this.#deps.catchUps.inc();

@@ -34,6 +34,8 @@ export interface ClusterState {
   readonly demoted?: readonly string[];
   /** Demoted members that reads treat as down. */
   readonly unreachable?: readonly string[];
+  /** A replica of one of this node's shards is on another node that is close to its memory limit. */
+  readonly isFollowerMemoryLow?: boolean;
   /** Members whose disk is full. */
   readonly full?: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */

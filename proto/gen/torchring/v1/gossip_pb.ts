@@ -124,7 +124,7 @@ export type MemberMeta = Message<"torchring.v1.MemberMeta"> & {
   streamPorts: number[];
 
   /**
-   * "hold-version" if it runs with --cluster.hold-version, "starting" while it replays its WAL.
+   * "hold-version" if it runs with --cluster.hold-version, "starting" while it replays its WAL, "memory-low" near its memory limit.
    * Release 0.3.0 relays this list, but would drop a new field.
    *
    * @generated from field: repeated string capabilities = 19;

@@ -156,7 +156,7 @@ export class Entrance {
     const { promise, resolve, reject } = Promise.withResolvers<Ticket>();
     const [flow, sinceMs] = [this.#flowOf(work), clock.monotonicMs()];
     const dequeue = (): void => {
-      timer.cancel();
+      timer?.cancel();
       signal?.removeEventListener('abort', onAbort);
       this.#countWaiter(work, -1);
       flow.waiters.delete(waiter);
@@ -168,17 +168,18 @@ export class Entrance {
       this.#admit();
     };
     const onAbort = (): void => giveUp(signal?.reason);
-    const timer = clock.after(waitMaxMs, () => {
+    const onLate = (): void => {
       observer?.refused(work);
       giveUp(new OverloadError('late'));
-    });
+    };
+    const timer = Number.isFinite(waitMaxMs) ? clock.after(waitMaxMs, onLate) : undefined;
     const admit = (ticket: Ticket): void => {
       dequeue();
       observer?.entered(work, clock.monotonicMs() - sinceMs);
       resolve(ticket);
     };
     const waiter = { work, sinceMs, admit };
-    this.#watch ??= repeat(clock, longWaitMs, () => this.#reportDelays());
+    if (observer !== undefined) this.#watch ??= repeat(clock, longWaitMs, () => this.#reportDelays());
     signal?.addEventListener('abort', onAbort);
     if (flow.waiters.add(waiter).size === 1) {
       flow.start = Math.max(flow.start, this.#virtualTime);

@@ -12,6 +12,7 @@ const sourceKinds = {
   pushes: 'client',
   alerts: 'client',
   transfers: 'client',
+  federations: 'client',
   scrapes: 'job',
   rules: 'rule group',
   queries: 'query',

@@ -2,6 +2,7 @@
 
 import type { FastifyInstance } from 'fastify';
 import { needs, permitOf } from '../access.ts';
+import { queuedAs } from '../admission.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { plainError } from '../refusals.ts';
@@ -10,7 +11,7 @@ import { clientSignal } from '../respond.ts';
 
 /** GET /federate?match[]=SELECTOR: 400 for a selector that can't be read, else the samples as the client accepts them. */
 export function registerFederateRoute(app: FastifyInstance, backend: RemoteBackend): void {
-  app.get('/federate', needs.viewer, async (request, reply) => {
+  app.get('/federate', queuedAs('federations', needs.viewer), async (request, reply) => {
     const params = Params.of(request);
     try {
       params.checkForm();

@@ -40,6 +40,9 @@ const endedShareMin = 1 / 8;
 const endedSeriesMinAtEase = 40_000;
 const endedShareMinAtEase = 1 / 2;
 
+/** From this share of the memory limit on, known series are flushed early too, once the head spans this time. */
+const crowded = { share: 0.85, spanMs: 3 * endedMs };
+
 export class ShardTime {
   readonly #shard: number;
   readonly #deps: ShardTimeDeps;
@@ -142,21 +145,36 @@ export class ShardTime {
     const { head } = this.#deps;
     const floorMs = head.floorMs(this.#shard);
     if (
-      head.outOfOrderCount(this.#shard) > (floorMs > nowMs ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
+      head.outOfOrderCount(this.#shard) >
+      (floorMs > nowMs || this.#isMemoryLow ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
     )
       return true;
     const dueMs = this.dueMs(nowMs);
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
   }
 
-  /** The floor of a flush that takes many ended series out of the head. Without memory pressure, one in a block's range at most. */
+  get #isMemoryLow(): boolean {
+    return (this.#deps.reserve?.usedShare ?? 0) >= crowded.share;
+  }
+
+  /** Whether the samples of the head take memory that the node does not have. */
+  isCrowded(): boolean {
+    const [{ head }, shard] = [this.#deps, this.#shard];
+    return (
+      this.#isMemoryLow &&
+      head.maxTimeMs(shard) - Math.max(head.floorMs(shard), head.minTimeMs(shard)) >= crowded.spanMs
+    );
+  }
+
+  /** The floor of a flush that takes many ended series, or the samples of a crowded head, out of memory. Without memory pressure, one in a block's range at most. */
   earlyFloorMs(nowMs: number): number | undefined {
     const { head, reserve } = this.#deps;
     const { series } = head.stats(this.#shard);
     const isAtEase = reserve?.isUnderPressure(head.churn.freeSlots) !== true;
-    const endedMin = isAtEase
+    const worthwhile = isAtEase
       ? Math.max(endedSeriesMinAtEase, series * endedShareMinAtEase)
       : Math.max(endedSeriesMin, series * endedShareMin);
+    const endedMin = this.isCrowded() ? 0 : worthwhile;
     if (series < endedMin || (isAtEase && head.floorMs(this.#shard) % blockRangeMs > 0)) return undefined;
     if (nowMs - this.deltasAtMs < lagMaxMs) return undefined;
     if (isAtEase && nowMs - this.#caughtUpAtMs < endedMs) return undefined;

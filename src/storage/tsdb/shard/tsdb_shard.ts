@@ -270,7 +270,12 @@ export class TsdbShard implements ShardStore {
 
   /** While flushing is behind, returns a delay for the acknowledgement. Delaying the append itself would reorder samples. */
   #maintainIfDue(nowMs: number): Promise<void> | undefined {
-    if (!this.#head.isCutOpen && (this.#head.isSnapshotDue() || this.#head.isFlushDue(nowMs)))
+    if (
+      !this.#head.isCutOpen &&
+      (this.#head.isSnapshotDue() ||
+        this.#head.isFlushDue(nowMs) ||
+        (this.#time.isCrowded() && this.#time.earlyFloorMs(nowMs) !== undefined))
+    )
       this.#flushed = this.#deps.requestMaintenance(this);
     else if (!this.#head.isFlushing) return undefined;
     const delayMs = this.#time.throttleMs();
@@ -478,6 +483,13 @@ export class TsdbShard implements ShardStore {
   flushHead(): Promise<void> {
     const newestMs = this.#deps.head.maxTimeMs(this.shard);
     return this.#changeHead(() => this.#head.flush((Math.floor(newestMs / blockRangeMs) + 1) * blockRangeMs));
+  }
+
+  /** Empties the head, but leaves the rest of the block's range open to new samples. */
+  async flushEarly(nowMs: number): Promise<void> {
+    const floorMs = Math.floor(Math.min(nowMs, this.#deps.head.maxTimeMs(this.shard))) + 1;
+    if (Number.isFinite(floorMs))
+      await this.#changeHead(() => this.#head.flush(floorMs % blockRangeMs === 0 ? floorMs + 1 : floorMs));
   }
 
   /** Precedes dropping the blocks up to `endMs`, which would expose out-of-order samples that lost a conflict. */

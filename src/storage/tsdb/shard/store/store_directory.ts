@@ -5,12 +5,10 @@
  */
 
 import {
-  AssertionError,
   assert,
   ByteWriter,
   type Clock,
   errorText,
-  Gate,
   inSlices,
   nextTurn,
   systemClock,
@@ -50,7 +48,7 @@ import { ShardWindows } from '../../window/shard_windows.ts';
 import { BlockMigration } from '../maintenance/block_migration.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
 import { type ActiveSeriesRequest, visitActiveSeries } from '../read/active_series.ts';
-import { ReplayLot } from '../restart/replay_lot.ts';
+import { Replays } from '../restart/replays.ts';
 import { HeadSnapshotter, SnapshotPace } from '../restart/snapshotter.ts';
 import type { ShardStore } from '../shard_store.ts';
 import { TsdbShard } from '../tsdb_shard.ts';
@@ -60,8 +58,6 @@ import type { StoreOptions, StoreSettings } from './store_options.ts';
 
 export type { StoreOptions, StoreSettings };
 
-/** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
-const replaysMax = 4;
 const exemplarsMaxDefault = 100_000;
 const cacheBytesDefault: number = 64 << 20;
 /** Samples of all shards that wait in memory because they came out of order. */
@@ -174,14 +170,7 @@ class EngineStoreDirectory implements StoreDirectory {
   readonly #blocks = new Map<number, BlockSet>();
   readonly #freed = new FreedSpace();
   readonly #closing = new AbortController();
-  /** The number of shards being opened, and the replay buffers that they reuse from earlier ones. */
-  #openings = 0;
-  #lots: ReplayLot[] = [];
-  readonly #replays = new Gate({
-    max: replaysMax,
-    waitingMax: Number.POSITIVE_INFINITY,
-    whenFull: () => new AssertionError('a line without an end is full'),
-  });
+  readonly #replays: Replays;
   #closed: Promise<void> | undefined;
 
   constructor(path: string, engine: ReopenableEngine, splits: SplitRecord, options: StoreOptions) {
@@ -193,6 +182,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#pastChanges = options.pastChanges ?? new PastChanges();
     this.#walMetrics = walMetrics(registry, this.#metrics);
     const clock = this.#clock;
+    this.#replays = new Replays({ clock, log, usedShare: () => options.reserve?.usedShare ?? 0 });
     this.#commit = new GroupCommit({
       engine,
       path,
@@ -301,6 +291,7 @@ class EngineStoreDirectory implements StoreDirectory {
 
   async confirmTime(): Promise<void> {
     const shards = await this.#openShards();
+    this.#replays.started();
     await this.#time?.load(this.#engine);
     this.#loggedExpiryMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
     this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
@@ -486,16 +477,6 @@ class EngineStoreDirectory implements StoreDirectory {
     }
   }
 
-  async #openShard(shard: number): Promise<TsdbShard> {
-    this.#openings++;
-    try {
-      return await this.#openAndReplay(shard);
-    } finally {
-      this.#openings--;
-      if (this.#openings === 0) this.#lots = [];
-    }
-  }
-
   #createShard(blocks: BlockSet): TsdbShard {
     const [{ shard }, { integrity }] = [blocks, this.#options];
     const windows = new ShardWindows(shard, {
@@ -542,12 +523,12 @@ class EngineStoreDirectory implements StoreDirectory {
     });
   }
 
-  async #openAndReplay(shard: number): Promise<TsdbShard> {
+  async #openShard(shard: number): Promise<TsdbShard> {
     const startedMs = this.#clock.monotonicMs();
     const blocks = await openBlocks(shard, this.splitter.blockDeps, this.#options.integrity);
     const store = this.#createShard(blocks);
     try {
-      await this.#replay(store);
+      await this.#replays.replay(store);
       await this.#enforceRetention(store);
     } catch (error) {
       await store.close();
@@ -556,17 +537,6 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#blocks.set(shard, blocks);
     this.#metrics.replaySeconds.inc((this.#clock.monotonicMs() - startedMs) / 1000);
     return store;
-  }
-
-  async #replay(store: TsdbShard): Promise<void> {
-    await this.#replays.enter(new AbortController().signal);
-    try {
-      const lot = this.#lots.pop() ?? new ReplayLot();
-      await store.replay(lot);
-      this.#lots.push(lot);
-    } finally {
-      this.#replays.leave();
-    }
   }
 
   /** A disk that refuses deletions must not keep the shard from opening; retention runs again later. */

@@ -24,10 +24,14 @@ const minuteMs = 60_000;
 /** One shard with a reserve of 900 series. */
 class World {
   isMemoryLow = true;
+  isFollowerLow = false;
+  readonly use = { limitBytes: 1e9, share: 0 };
   readonly clock = new VirtualClock(0);
   readonly reserve = new SeriesReserve({
     clock: this.clock,
     series: 900,
+    use: this.use,
+    isFollowerLow: () => this.isFollowerLow,
     isMemoryLow: () => this.isMemoryLow,
   });
   readonly #disk = new MemoryDisk();
@@ -74,6 +78,7 @@ class World {
 const requests: LabelsAt = (i) => ({ __name__: 'requests', job: 'shop', code: `${i % 3}`, id: `${i}` });
 const pod: LabelsAt = (i) => ({ __name__: `m${i}`, job: 'api', pod: 'new' });
 const isRuleResult = true;
+const ofApi = [Matcher.create(MatchType.Equal, 'job', 'api')];
 const ofShop = [Matcher.create(MatchType.Equal, 'job', 'shop')];
 
 async function sampleCount({ shard, clock }: World, matchers: Matcher[]): Promise<number> {
@@ -246,7 +251,6 @@ test('under pressure ended series leave the head within minutes, and keep their 
   world.isMemoryLow = true;
   assert.equal(await seriesAfter(4), 1010);
   assert.equal(await seriesAfter(2), 10);
-  const ofApi = [Matcher.create(MatchType.Equal, 'job', 'api')];
   for (const lagMinutes of [20, 19]) {
     assert.equal(await sampleCount(world, ofShop), 2000);
     assert.equal(await sampleCount(world, ofApi), 160);
@@ -354,4 +358,42 @@ test('under pressure late deltas still add up', async (context) => {
     await world.directory.maintain();
   }
   assert.deepEqual([...((await shard.select(ofShop, 0, clock.nowMs()))[0]?.values ?? [])], [1, 2, 3]);
+});
+
+test('a series with long labels takes more of the reserve', async (context) => {
+  const world = await World.open(context);
+  assert.equal((await world.write(100, (i) => ({ ...requests(i), sql: 'x'.repeat(4_096) }))).appended, 7);
+});
+
+test('an owner rations new series for a follower that is short of memory', async (context) => {
+  const world = await World.open(context);
+  Object.assign(world, { isMemoryLow: false, isFollowerLow: true });
+  const { appended, firstError } = await world.write(100, requests);
+  assert.equal(appended, 25);
+  assert.match(firstError ?? '', /the node of a replica is close to its memory limit/);
+});
+
+test('near the limit the samples of known series are flushed early, and the series stay', async (context) => {
+  const world = await World.open(context);
+  world.use.share = 0.9;
+  for (let minute = 0; minute < 40; minute++) {
+    world.clock.advance(minuteMs);
+    assert.equal((await world.write(100, requests)).appended, 100);
+    await world.directory.maintain();
+    assert.ok(world.clock.nowMs() - world.shard.stats().headMinTimeMs <= 15 * minuteMs);
+  }
+  assert.equal(await sampleCount(world, ofShop), 4_000);
+});
+
+test('a replay near the limit empties the head, loses nothing, and still accepts a sender that lags', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  world.clock.advance(30 * minuteMs);
+  await world.write(100, requests);
+  world.use.share = 0.75;
+  await world.restart();
+  assert.equal(world.shard.stats().series, 0);
+  assert.equal((await world.write(10, pod, {}, 10 * minuteMs)).appended, 10);
+  await world.restart();
+  assert.deepEqual([await sampleCount(world, ofShop), await sampleCount(world, ofApi)], [100, 10]);
 });

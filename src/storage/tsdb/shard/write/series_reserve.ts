@@ -7,7 +7,7 @@
  * The reserve is counted in series because resident memory includes the scrape of the exploding target, and does not fall
  * when series leave: the head reuses their memory.
  */
-import type { Clock } from '../../../../lib/base/index.ts';
+import type { Clock, MemoryUse } from '../../../../lib/base/index.ts';
 import { type Labels, metricNameLabel } from '../../../../lib/model/index.ts';
 import { slotsMax } from '../../memory/postings.ts';
 import { NewValues } from './new_values.ts';
@@ -24,6 +24,9 @@ import {
 export interface SeriesReserveOptions {
   readonly clock: Clock;
   readonly isMemoryLow: () => boolean;
+  /** Followers store whatever the owner accepts, so it rations for them too. */
+  readonly isFollowerLow?: () => boolean;
+  readonly use?: MemoryUse;
   /** How many more series fit once memory is low. */
   readonly series: number;
 }
@@ -39,6 +42,8 @@ export interface SeriesRequest {
 const metricShare = 1 / 8;
 /** Of the whole reserve, whatever scrapes and senders have taken. */
 const ruleShare = 1 / 4;
+/** Of the reserve, while only a follower is short of memory. It is probably smaller, and has several owners. */
+const followerShare = 1 / 4;
 /** With fewer free slots a store is treated as if memory were low. The last ones are kept for rules and report series. */
 const freeSlotsLow = slotsMax / 16;
 const freeSlotsKept = slotsMax / 64;
@@ -79,6 +84,11 @@ export class SeriesReserve {
     this.#options = options;
   }
 
+  /** Of the node's memory limit. */
+  get usedShare(): number {
+    return this.#options.use?.share ?? 0;
+  }
+
   get isCounting(): boolean {
     return this.#pressedMs !== undefined;
   }
@@ -97,8 +107,8 @@ export class SeriesReserve {
   }
 
   isUnderPressure(freeSlots: number): boolean {
-    const { clock, isMemoryLow } = this.#options;
-    if (freeSlots < freeSlotsLow || isMemoryLow()) {
+    const { clock, isMemoryLow, isFollowerLow } = this.#options;
+    if (freeSlots < freeSlotsLow || isMemoryLow() || isFollowerLow?.() === true) {
       this.#pressedMs = clock.monotonicMs();
       return true;
     }
@@ -115,13 +125,18 @@ export class SeriesReserve {
   take({ labels, isRuleResult, freeSlots }: SeriesRequest): Refusal | undefined {
     const metric = labels.get(metricNameLabel) ?? '';
     if (isReportSeries(labels)) return undefined;
-    const free = Math.min(this.#options.series - this.#used, freeSlots - freeSlotsKept);
+    const { series, isMemoryLow, isFollowerLow } = this.#options;
+    const isForFollower = isFollowerLow?.() === true && !isMemoryLow();
+    const free = Math.min(
+      series * (isForFollower ? followerShare : 1) - this.#used,
+      freeSlots - freeSlotsKept,
+    );
     const cause = isRuleResult ? this.#takeForRule(labels, free) : this.#takeForJob(labels, metric, free);
     if (cause === undefined) return undefined;
     const limit =
       freeSlots < freeSlotsLow
         ? `a store is close to its limit of ${slotsMax} series`
-        : 'the node is close to its memory limit';
+        : `the node ${isForFollower ? 'of a replica ' : ''}is close to its memory limit`;
     const refusal = (): string => `new series refused because ${limit}: ${cause()}`;
     this.#refused = { refusal, atMs: this.#pressedMs ?? 0 };
     return refusal;
