@@ -3,7 +3,7 @@ import type { MemoryUse, Problem } from '../../lib/base/index.ts';
 import type { ClusterView } from '../shards/index.ts';
 
 /** New replicas may fill the memory up to this share, which leaves room for their queries and their new series. */
-const shareMax = 0.8;
+const shareMax = 0.75;
 /** What a node takes without data, and what a replica is assumed to take until the node has one. */
 const idleBytes = 150 * 2 ** 20;
 const unknownReplicaBytes = 100 * 2 ** 20;
