@@ -32,6 +32,7 @@ export async function declaredRoutes(): Promise<DeclaredRoute[]> {
   const context = {
     flags: resolveNodeFlags(new Map(), environment, () => true),
     settings: {},
+    entrances: {},
     log: silentLogger,
     clock: systemClock,
     registry: new Registry(),

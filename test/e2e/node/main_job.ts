@@ -227,12 +227,12 @@ export async function nodeComesBack(
   since: Since,
 ): Promise<void> {
   await node.start();
-  await until('no warning any more', async () => {
+  const complete = await until('no warning any more', async () => {
     const responses = await everyResponse(scenario.nodes, since.expr, since.atSeconds);
     const isWhole = responses.every(({ status, warnings }) => status === 'success' && warnings === undefined);
-    return isWhole ? true : undefined;
+    return isWhole ? responses : undefined;
   });
-  for (const response of await everyResponse(scenario.nodes, since.expr, since.atSeconds)) {
+  for (const response of complete) {
     assert.deepEqual(response.data, since.before.data, `data from before the kill, at every node`);
   }
 }
