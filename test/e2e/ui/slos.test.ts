@@ -188,3 +188,27 @@ test("a team's SLO and the admin's policy survive a failover and a restore", {
   assert.equal(await restored.hasProblem('slo_retention_short'), false);
   await checkPolicy(restored);
 });
+
+test('the dashboard names a misspelt metric, to those who see the SLO', {
+  skip: withoutBrowser,
+}, async (context) => {
+  const nodes = new TestNodes(context);
+  const node = await nodes.start({
+    name: 'n',
+    flags: [`--web.access.file=${nodes.file('access.yml', accessFile(users))}`, '--web.enable-rules-api'],
+    headers: as('root'),
+  });
+  await node.ready();
+  await writeOrders(node);
+  for (const user of ['shop', 'root']) {
+    const body = slos.replace(/orders_total(.*)/, `${user}_typo_total$1 or vector(0)`);
+    assert.equal((await send(node, `/api/v1/slos/${user}`, as(user), { method: 'POST', body })).status, 200);
+  }
+  const browser = await launchBrowser();
+  context.after(() => browser.close());
+  const { page, errors } = await openPage(browser, { extraHTTPHeaders: as('shop') });
+  await page.goto(`${node.url}/d/torchring-slos`);
+  await page.getByText('SLO "shop-orders" reads the metric shop_typo_total, which does not exist').waitFor();
+  assert.doesNotMatch((await page.locator('main').textContent()) ?? '', /root_typo/);
+  assert.deepEqual(errors, []);
+});

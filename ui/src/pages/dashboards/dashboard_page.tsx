@@ -25,6 +25,7 @@ import { openedFile, useCatalog } from './catalog.ts';
 import { DashboardLinks } from './links.tsx';
 import { PanelFrame } from './panel_frame.tsx';
 import { ShownDashboard } from './shown.ts';
+import { SloWarnings, sloDashboardUid } from './slo_warnings.tsx';
 import { useDashboard } from './stored.ts';
 import { TimePicker } from './time_picker.tsx';
 import { useTimeRange, useView, type View } from './use_view.ts';
@@ -114,6 +115,7 @@ function DashboardView({ json, scrapeIntervalMs, readsMoreThanOwner, actions }: 
             from={range.from}, to={range.to}
           </Notice>
         )}
+        {dashboard.uid === sloDashboardUid && <SloWarnings />}
         {view ? (
           <AnnotationProvider dashboard={dashboard} view={view}>
             <VariableNotices dashboard={dashboard} view={view} />
