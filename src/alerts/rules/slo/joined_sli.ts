@@ -7,6 +7,7 @@ import {
   anySyntax,
   type BinaryExpr,
   childrenOf,
+  dropsLabel,
   type Expr,
   isSetOperator,
   parseExpr,
@@ -15,7 +16,12 @@ import {
   unwrapParens,
 } from '../../../lib/promql/index.ts';
 
-export const sliceWindow = '5m';
+const sliceWindow = '5m';
+/**
+ * The page for an outage waits for this window, and overlapping slices count an event fully only after five minutes. So
+ * it is one slice where the joins allow that. The page also needs `sliceWindow`, which has the present state.
+ */
+const outageWindow = '1h';
 /** Up to this window the slices overlap, so that a page does not wait for the end of one. */
 const pageWindowMsMax = 6 * 3_600_000;
 const clockFunction = /^(time|minute|hour|day_of_\w+|days_in_month|month|year)$/;
@@ -47,10 +53,28 @@ const hasJoin: (expr: Expr) => boolean = remembered(
   (expr) => isJoin(expr) || (!isRange(expr) && childrenOf(expr).some(hasJoin)),
 );
 
+/** Unlike a comparison or the time of day, it holds for a window if its series existed at any time of it. */
+const isInfo = (expr: Expr): boolean =>
+  expr.kind === 'vector' ||
+  ((expr.kind === 'paren' || (expr.kind === 'aggregate' && expr.op !== 'sum' && expr.op !== 'count')) &&
+    isInfo(expr.expr));
+
+/** A copied label must not reach the result: after a change, the windows of one alert could have different values. */
+function hasOnlyInfoJoins(expr: Expr, ratio: Expr): boolean {
+  if (!hasJoin(expr)) return true;
+  if (!childrenOf(expr).every((child) => hasOnlyInfoJoins(child, ratio))) return false;
+  if (!isJoin(expr)) return true;
+  if (expr.kind !== 'binary' || (expr.op !== '*' && expr.op !== 'and')) return false;
+  const { labels = [], include = [] } = expr.matching ?? {};
+  return (
+    labels.length > 0 && childrenOf(expr).some(isInfo) && include.every((label) => dropsLabel(ratio, label))
+  );
+}
+
 const parse = (text: string): Expr => parseExpr(text, anySyntax);
 
 /** Makes the joins hold for series that ended within the slice. */
-function forSlice(expr: Expr): Expr {
+function forSlice(expr: Expr, window: string = sliceWindow): Expr {
   const { span } = expr;
   switch (expr.kind) {
     case 'vector': {
@@ -58,7 +82,7 @@ function forSlice(expr: Expr): Expr {
       const range = {
         kind: 'seconds',
         span,
-        seconds: parseDuration(sliceWindow) / 1000,
+        seconds: parseDuration(window) / 1000,
         isDuration: true,
       } as const;
       return {
@@ -71,20 +95,22 @@ function forSlice(expr: Expr): Expr {
     case 'paren':
     case 'unary':
     case 'aggregate':
-      return { ...expr, expr: forSlice(expr.expr) };
+      return { ...expr, expr: forSlice(expr.expr, window) };
     case 'call':
-      return selectorFunctions.includes(expr.func) ? expr : { ...expr, args: expr.args.map(forSlice) };
+      return selectorFunctions.includes(expr.func)
+        ? expr
+        : { ...expr, args: expr.args.map((arg) => forSlice(arg, window)) };
     case 'binary':
-      return { ...expr, lhs: sideOf(expr, 'lhs'), rhs: sideOf(expr, 'rhs') };
+      return { ...expr, lhs: sideOf(expr, 'lhs', window), rhs: sideOf(expr, 'rhs', window) };
     default:
       return expr;
   }
 }
 
 /** An info series that changes a label is there twice in one slice, which would fail the join for the whole period. */
-function sideOf(join: BinaryExpr, side: 'lhs' | 'rhs'): Expr {
+function sideOf(join: BinaryExpr, side: 'lhs' | 'rhs', window: string): Expr {
   const { span, op, matching } = join;
-  const expr = forSlice(join[side]);
+  const expr = forSlice(join[side], window);
   const isMany = matching?.cardinality === (side === 'lhs' ? 'many-to-one' : 'one-to-many');
   if (matching === undefined || isSetOperator(op) || isMany || !isState(join[side])) return expr;
   return {
@@ -115,14 +141,14 @@ function overSlices(ratio: Expr, range: string): Expr {
   return parse(`avg_over_time(((${printExpr(forSlice(expr))}) > -Inf)[${range}])`);
 }
 
-/** Takes the error ratio over `sliceWindow`. Returns the ratio for any window, or undefined if it has no such join. */
-export function joinedRatio(text: string): ((window: string) => string) | undefined {
-  const ratio = parse(text);
+/** Takes the error ratio as written. Returns the ratio for any window, or undefined if it has no such join. */
+export function joinedRatio(written: (window: string) => string): ((window: string) => string) | undefined {
+  const ratio = parse(written(sliceWindow));
   if (!hasJoin(ratio)) return undefined;
   return (window) => {
+    if (window === sliceWindow || (window === outageWindow && hasOnlyInfoJoins(ratio, ratio)))
+      return printExpr(forSlice(parse(written(window)), window));
     const step = parseDuration(window) <= pageWindowMsMax ? '1m' : sliceWindow;
-    return printExpr(
-      window === sliceWindow ? forSlice(ratio) : unwrapParens(overSlices(ratio, `${window}:${step}`)),
-    );
+    return printExpr(unwrapParens(overSlices(ratio, `${window}:${step}`)));
   };
 }

@@ -3,7 +3,7 @@
  * (sloth.dev), so that its dashboards and routes keep working.
  */
 import { formatDuration, formatFloat, MatchType, scopeText } from '../../../lib/model/index.ts';
-import { joinedRatio, sliceWindow } from './joined_sli.ts';
+import { joinedRatio } from './joined_sli.ts';
 
 type Texts = Readonly<Record<string, string>>;
 
@@ -91,7 +91,7 @@ export function sloGroups(slo: Slo): SloGroup[] {
     expr,
     labels: { sloth_id: id, sloth_service: slo.service, sloth_slo: slo.name, ...slo.labels, ...more },
   });
-  const joined = joinedRatio(withWindow(slo.errorRatio, sliceWindow));
+  const joined = joinedRatio((window) => withWindow(slo.errorRatio, window));
   const ratio = (window: string): SloRule =>
     recorded(ratioPrefix + window, joined?.(window) ?? withWindow(slo.errorRatio, window), {
       sloth_window: window,

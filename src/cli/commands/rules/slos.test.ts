@@ -41,13 +41,14 @@ async function testRules(
   context: TestContext,
   files: readonly string[],
   tests: readonly object[],
+  interval = '5m',
 ): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'torchring-slo-'));
   context.after(() => rmSync(directory, { recursive: true }));
   for (const [at, text] of files.entries()) writeFileSync(join(directory, `slo${at}.yml`), text);
   const spec = {
     rule_files: ['slo*.yml'],
-    evaluation_interval: '5m',
+    evaluation_interval: interval,
     tests: tests.map((one) => ({ ...one, interval: '1m' })),
   };
   writeFileSync(join(directory, 'test.yml'), JSON.stringify(spec));
@@ -162,6 +163,33 @@ test('a join holds at the time of the events, also if a pod is replaced, joins l
     }
   }
   assert.doesNotMatch(JSON.stringify(parse(file.replace('# not 404', 'or 0 * max(up)'))), /_over_time/);
+});
+
+test('an info join does not delay the page for an outage, and a past state does not hide it', async (context) => {
+  // All orders fail from minute 70. Five minutes earlier, a maintenance ended with a new version.
+  const input_series = inputs({
+    'errors_total{pod="a"}': '0x70 1000+1000x3',
+    'orders_total{pod="a"}': '0+1000x74',
+    'app_info{pod="a", v="1"}': '1x64 stale',
+    'app_info{pod="a", v="2"}': '_x65 1x9',
+    'maintenance{pod="a"}': '_x60 1x4 stale',
+  });
+  for (const [sum, joined, minute] of [
+    ['sum', '', 71],
+    ['sum', '* on (pod) group_left (v) app_info', 71],
+    ['sum', 'and on (pod) max by (pod) (app_info)', 71],
+    ['sum by (v)', '* on (pod) group_left (v) app_info', 71],
+    ['sum', 'unless on (pod) maintenance', 73],
+  ] as const) {
+    const text = file.replace(/sum\((rate.*?\))\)/g, `${sum}($1 ${joined})`);
+    const pages = 'count(ALERTS{sloth_severity="page"})';
+    const promql_expr_test = [expectation(pages, '70m', {}), expectation(pages, `${minute}m`, { '{}': 1 })];
+    // Only the condition over 5m and 1h is meant, but there is too little history to keep that over 6h quiet.
+    const fast =
+      'count(slo:sli_error:ratio_rate1h > 0.0144 and ignoring (sloth_window) slo:sli_error:ratio_rate5m)';
+    promql_expr_test.push(expectation(fast, `${minute}m`, { '{}': 1 }));
+    await testRules(context, [text], [{ input_series, promql_expr_test }], '1m');
+  }
 });
 
 test('a PrometheusServiceLevel and the stored source give the rules of the Sloth file', () => {
