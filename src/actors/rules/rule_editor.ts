@@ -8,11 +8,19 @@ import {
   parseNamespaces,
   parseRuleGroup,
   type RuleFileChecks,
+  selectorsOfOwners,
   sloGroupNames,
 } from '../../alerts/rules/index.ts';
 import { ownershipOfGroup, type RuleGroupStore, type StoredGroup } from '../../alerts/state/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
-import { AnchoredRegex, compareBytes, type RuleAuthor, teamOf } from '../../lib/model/index.ts';
+import {
+  AnchoredRegex,
+  compareBytes,
+  isSubscope,
+  type RuleAuthor,
+  scopeText,
+  teamOf,
+} from '../../lib/model/index.ts';
 import { asOneOwner, freeId, type Owners, restoredOwnership } from '../../storage/documents/index.ts';
 import type { RuleCatalog } from './rule_catalog.ts';
 
@@ -74,6 +82,13 @@ function relabelWarning(
   );
 }
 
+/** A rule about the rest of the editor's series would look healthy and never fire. */
+function narrowerScopeWarning(author: RuleAuthor, { owners }: StoredGroup): string | undefined {
+  const [theirs, kept] = [asOneOwner(author).owners, owners].map(selectorsOfOwners);
+  if (theirs === undefined || kept === undefined || isSubscope(theirs, kept)) return undefined;
+  return `the group keeps its selectors ${scopeText(kept)}, which are narrower than yours; put rules for other series into a new group, or ask an admin for "torchring access transfer"`;
+}
+
 interface Path {
   readonly namespace?: string | undefined;
   readonly group?: string | undefined;
@@ -108,7 +123,12 @@ export class RuleEditor {
   }
 
   /** Creates or replaces a group. Rejects with ConfigError, CodedError or ProposalError. */
-  async save(author: RuleAuthor, namespace: string, text: string, expected?: string): Promise<GroupChange> {
+  async save(
+    author: RuleAuthor,
+    namespace: string,
+    text: string,
+    expected?: string,
+  ): Promise<GroupChange & { warning: string | undefined }> {
     await this.#store.catchUp();
     const group = this.#parse(namespace, text, this.#validator(author, namespace));
     const savedBy = group.sourceTenants && author.entries;
@@ -117,7 +137,7 @@ export class RuleEditor {
     // A tool that writes back what it has read does not separate an SLO from its source.
     const isSame = before && isDeepStrictEqual(groupDocument(before.group), groupDocument(group));
     await this.#store.put({ ...stored, slo: isSame ? before.slo : undefined }, expected);
-    return changeOf(before?.group, group);
+    return { ...changeOf(before?.group, group), warning: narrowerScopeWarning(author, stored) };
   }
 
   /** Creates or replaces the SLOs of a Sloth file, if all are valid. Rejects as `save`. */
@@ -146,7 +166,12 @@ export class RuleEditor {
     const groups = slos.flatMap((slo) =>
       slo.groups.map((group) => ({ ...this.#owned(author, namespace, group), slo: slo.source })),
     );
-    const warnings = groups.flatMap((stored) => relabelWarning(this.#store.replacedBy(stored), stored) ?? []);
+    const warnings = groups
+      .flatMap((stored) => [
+        relabelWarning(this.#store.replacedBy(stored), stored),
+        narrowerScopeWarning(author, stored),
+      ])
+      .filter((one) => one !== undefined);
     // One command for each SLO, so that it fits into a Raft message.
     for (const pair of Map.groupBy(groups, ({ slo }) => slo).values())
       await this.#store.putAll(pair, expected);
@@ -190,7 +215,10 @@ export class RuleEditor {
       else if ((parsed.tenant ?? author.tenant) !== author.tenant)
         report('it must be the tenant of the X-Scope-OrgID header', 'tenant');
       const stored = this.#owned(author, namespace, parsed);
-      checkConfinement(author, this.#catalog.configOf(stored, []), report, this.#checks);
+      const remedy = narrowerScopeWarning(author, stored);
+      const withRemedy: typeof report = (message, at) =>
+        report(remedy ? `${message} (${remedy})` : message, at);
+      checkConfinement(author, this.#catalog.configOf(stored, []), withRemedy, this.#checks);
       checkForeignWrites(parsed, this.#owners.overlaps(ownershipOfGroup(stored)), report);
     };
   }
@@ -247,7 +275,7 @@ export class RuleEditor {
     if (ownership === undefined)
       throw new CodedError(
         'forbidden',
-        `group "${group.name}" in namespace "${namespace}" belongs to an editor with other selectors; choose another namespace or name, or ask an admin for a named team or for "torchring access transfer"`,
+        `group "${group.name}" in namespace "${namespace}" was saved with other selectors than you have now; choose another namespace or name, or ask an admin for a named team or for "torchring access transfer"`,
       );
     return { namespace, group, tenantLabel: ownership.tenantLabel, owners: ownership.owners, qualifier };
   }

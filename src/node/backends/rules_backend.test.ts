@@ -357,6 +357,38 @@ test('a group keeps its selectors whatever happens to the editor who saved it', 
   assert.match(api.status, /^rule_owner_missing: .*belongs to user:shop and stays in use for {team="shop"}/);
 });
 
+test('an editor whose new selectors cover the old can save, and learns that the group keeps those', async (context) => {
+  const api = await new Api().start(context);
+  const select = (...patterns: string[]) =>
+    api.reload({ shop: { role: 'editor', selectors: patterns.map((one) => `{team=~"${one}"}`) } });
+  const [saved, warned, refused] = [
+    /^202 .*"error":""}$/,
+    /^202 .*narrower than yours.*access transfer/,
+    /^403 .*access transfer/,
+  ];
+  const cases = [
+    ['a|b', ['a', 'b'], saved],
+    ['a.*|b.*', ['b.*|a.*'], saved],
+    ['a|b', ['a', 'c'], refused],
+    ['a.*|b.*', ['a.*'], refused],
+    ['a.*', ['x(y|a.*|z)'], refused],
+    ['a.*', ['[y|a.*|z]'], refused],
+    ['a.*', ['x\\\\|a.*'], refused],
+    ['a.*', ['a.*|b.*'], warned],
+  ] as const;
+  for (const [at, [before, after, expected]] of cases.entries()) {
+    await select(before);
+    assert.match(await api.send('shop POST /n', group(`g${at}`)), saved);
+    const reads = await select(...after);
+    assert.match(await api.send('shop POST /n', group(`g${at}`, { limit: 1 })), expected, after.join());
+    assert.deepEqual(await select(...after), reads);
+  }
+  assert.match(
+    await api.send('shop POST /n', group('g7', { labels: { team: 'b' } })),
+    /^400 .*outside the group's selectors.*new group.*access transfer/,
+  );
+});
+
 const team = (name: string, more: object = {}) => ({
   name,
   selectors: [`{namespace="${name}"}`, `{team="${name}"}`],

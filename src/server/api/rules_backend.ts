@@ -22,7 +22,12 @@ export interface RulesBackend {
     namespace: string,
     text: string,
     expected?: string,
-  ): Promise<{ readonly group: string; readonly deleted: readonly string[]; readonly onlyDeletes: boolean }>;
+  ): Promise<{
+    readonly group: string;
+    readonly deleted: readonly string[];
+    readonly onlyDeletes: boolean;
+    readonly warning?: string | undefined;
+  }>;
   /** Resolves with the names of the deleted groups' rules. */
   delete(author: RuleAuthor, path: RulePath, expected?: string): Promise<readonly string[]>;
 }

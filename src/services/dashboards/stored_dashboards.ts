@@ -185,7 +185,7 @@ export class StoredDashboards {
     if (ownership === undefined || reserved.has(uid))
       throw new CodedError(
         'forbidden',
-        `the UID "${uid}" belongs to a file, another tenant or an editor with other selectors; choose another`,
+        `the UID "${uid}" belongs to a file, another tenant or an editor with other selectors; choose another, or, if your selectors have changed, ask an admin for "torchring access transfer"`,
       );
     const stored = {
       ...packed,

@@ -100,8 +100,15 @@ export class Inventory {
   }
 
   async #itemsOf(id: string): Promise<Item[]> {
-    const items = (await this.#byOwner()).get(id);
+    const byOwner = await this.#byOwner();
+    const items = byOwner.get(id);
     if (items !== undefined) return items;
+    const parts = [...byOwner.keys()].filter((key) => key.replace(/@[\da-f]{6}$/, '') === id);
+    if (parts.length > 1)
+      throw new CodedError(
+        'bad_data',
+        `${id} has saved documents with different selectors; name one of ${parts.join(', ')}, which "torchring access owners" describes`,
+      );
     throw new CodedError(
       'not_found',
       `no documents have the owner "${id}"; "torchring access owners" lists the owners`,

@@ -93,6 +93,9 @@ test('what a team has stored stays with it while people move, and a transfer pag
   await ok('ann', `dashboards load ${dashboard}`);
   await paged('/shop firing A shop');
 
+  await reload({ ann: `role: editor, selectors: ['{team=~"shop|pay"}']` });
+  assert.match(await ok('ann', `rules load ${rules('A')}`), /Warning: .*narrower than yours/);
+
   await reload({ ann: editor('pay'), bob: editor('shop') });
   assert.doesNotMatch(await ok('ann', 'dashboards list'), /Queue/);
   assert.match(await ok('ann', `alertmanager load ${receivers('pay')}`), /user:ann~2/);
@@ -106,6 +109,7 @@ test('what a team has stored stays with it while people move, and a transfer pag
   await orphans(3);
   const [, left] =
     /(user:ann@\w+) {2}{team="shop"} {2}\(no editor\)/.exec(await ok('root', 'access owners')) ?? [];
+  assert.match(await run('root', 'access transfer user:ann shop'), RegExp(`^1 .*name one of .*${left}`));
   assert.match(await run('ann', `access transfer ${left} pay`), /^1 .*HTTP 403/);
   assert.match(await run('root', `access transfer ${left} pay`), /^1 .*pay already has the Alertmanager/);
   for (const words of [`${left} shop`, 'user:bob shop', 'user:ann pay'])

@@ -45,8 +45,9 @@ export async function loadRules(
       out(`Saved ${name}: ${counted(group.rules.length, 'rule')}\n`);
     };
     for (const group of document.slos ? [] : document.groups) {
-      await saveGroup(client, place, group);
+      const warnings = await saveGroup(client, place, group);
       report(group);
+      for (const warning of warnings) error(`Warning: ${warning}\n`);
     }
     for (const slo of document.slos ?? []) {
       const warnings = await saveSlo(client, place, slo);
@@ -63,7 +64,12 @@ type Place = RuleFile & { readonly namespace: string };
 const nameOf = ({ name }: GroupDefinition, { namespace }: Place): string =>
   `group "${name}" in namespace "${namespace}"`;
 
-async function saveGroup(client: ApiClient, place: Place, group: GroupDefinition): Promise<void> {
+/** Resolves with the node's warnings. */
+async function saveGroup(
+  client: ApiClient,
+  place: Place,
+  group: GroupDefinition,
+): Promise<readonly string[]> {
   const tenant = group.tenant ?? place.tenant;
   const { status, body } = await client.exchange({
     method: 'POST',
@@ -78,6 +84,7 @@ async function saveGroup(client: ApiClient, place: Place, group: GroupDefinition
     .trim()
     .replace(/^line 1: /gm, '');
   if (status !== 202) throw new Error(`Failed to save ${nameOf(group, place)}: ${reason} (HTTP ${status})`);
+  return reason.startsWith('{') ? ((JSON.parse(reason) as { warnings?: string[] }).warnings ?? []) : [];
 }
 
 /** Resolves with the node's warnings. */

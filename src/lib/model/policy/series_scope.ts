@@ -1,6 +1,6 @@
 /** A set of series given by selectors, as plain data: what a restricted user or a tenant may read or write. */
 import type { Labels } from '../labels/labels.ts';
-import { Matcher, matchesAll } from '../labels/matcher.ts';
+import { Matcher, MatchType, matchesAll } from '../labels/matcher.ts';
 
 export type MatcherSpec = Pick<Matcher, 'type' | 'name' | 'value'>;
 
@@ -23,9 +23,18 @@ export function scopeText(scope: SeriesScope): string {
     .join(' or ');
 }
 
+/** Of a regular expression in which every `|` is certain to be at the top level. */
+const alternativesOf = ({ type, value }: MatcherSpec): string[] | undefined =>
+  type === MatchType.Regexp && !/[([\\]/.test(value) ? value.split('|') : undefined;
+
+function hasAlternativesOf(wide: MatcherSpec, narrow: MatcherSpec): boolean {
+  const all = new Set(alternativesOf(wide));
+  return alternativesOf(narrow)?.every((one) => all.has(one)) === true;
+}
+
 /**
  * Whether every series that passes all `matchers` is in the scope. It errs on the side of false: one selector must
- * follow from them, each of its matchers from an equal one or from one with a finite set of values.
+ * follow from them, each of its matchers from an equal one, or one with fewer alternatives or a finite set of values.
  */
 export function isWithinScope(matchers: readonly Matcher[], scope: SeriesScope): boolean {
   const follows = (wanted: Matcher): boolean =>
@@ -33,14 +42,24 @@ export function isWithinScope(matchers: readonly Matcher[], scope: SeriesScope):
       ({ name, type, value, setMatches }) =>
         name === wanted.name &&
         ((type === wanted.type && value === wanted.value) ||
-          setMatches?.every((one) => wanted.matches(one)) === true),
+          (setMatches?.every((one) => wanted.matches(one)) ??
+            hasAlternativesOf(wanted, { name, type, value }))),
     );
   return compileScope(scope).some((selector) => selector.every(follows));
 }
 
+/** As `{team=~"a|b"}` is within `{team="a"} or {team="b"}`. Only one matcher is split, which bounds the work. */
+const isWithinSeveral = (matchers: readonly Matcher[], scope: SeriesScope): boolean =>
+  scope.length > 1 &&
+  matchers.some((matcher, at) =>
+    alternativesOf(matcher)?.every((one) =>
+      isWithinScope(matchers.with(at, Matcher.create(matcher.type, matcher.name, one)), scope),
+    ),
+  );
+
 /** Whether every series of `inner` is in `outer`. It errs on the side of false, like `isWithinScope`. */
 export const isSubscope = (inner: SeriesScope, outer: SeriesScope): boolean =>
-  compileScope(inner).every((matchers) => isWithinScope(matchers, outer));
+  compileScope(inner).every((matchers) => isWithinScope(matchers, outer) || isWithinSeveral(matchers, outer));
 
 export const isSameScope = (a: SeriesScope, b: SeriesScope): boolean => isSubscope(a, b) && isSubscope(b, a);
 

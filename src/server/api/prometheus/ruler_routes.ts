@@ -115,13 +115,22 @@ function registerReads(app: FastifyInstance, options: RulerOptions): void {
 
 function registerChanges(app: FastifyInstance, options: RulerOptions): void {
   const { backend } = options;
-  const accept = (reply: FastifyReply): FastifyReply =>
-    sendJson(reply.code(202), '{"status":"success","data":null,"errorType":"","error":""}');
+  const accept = (reply: FastifyReply, warning?: string): FastifyReply =>
+    sendJson(
+      reply.code(202),
+      JSON.stringify({
+        status: 'success',
+        data: null,
+        errorType: '',
+        error: '',
+        warnings: warning && [warning],
+      }),
+    );
   app.post('/rules/:namespace', needs.editor('save_rule_group'), async (request, reply) => {
     const { namespace = '' } = pathOf(request);
     const text = bodyText(request);
     const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
-    const { group, deleted, onlyDeletes } = await backend().save(
+    const { group, deleted, onlyDeletes, warning } = await backend().save(
       authorOf(request),
       namespace,
       completed ?? text,
@@ -132,7 +141,7 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
       { namespace, group, deleted: deleted.join() },
       onlyDeletes ? 'delete_rules' : undefined,
     );
-    return accept(reply);
+    return accept(reply, warning);
   });
   for (const url of ['/rules/:namespace', '/rules/:namespace/:group']) {
     app.delete(url, needs.editor('delete_rule_groups'), async (request, reply) => {
