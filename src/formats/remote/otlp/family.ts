@@ -2,7 +2,7 @@
 import type { BatchMetadata } from '../../../lib/model/index.ts';
 import type { LabelRules } from './labels.ts';
 import { type MetricKind, type OtlpMetric, Temporality } from './model.ts';
-import { metricName } from './names.ts';
+import { metricName, unitName } from './names.ts';
 
 export interface OtlpRules extends LabelRules {
   readonly keepIdentifyingAttributes: boolean;
@@ -35,7 +35,7 @@ export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
     metric: metricName(metric, rules),
     type: isDelta ? 'unknown' : typeOf(metric),
     help,
-    unit,
+    unit: unitName(unit),
   };
   return { kind, metadata, refusal: refusalOf(metric, rules), isSummed, isDelta };
 }

@@ -26,17 +26,18 @@ const byKey = (a: readonly [string, string], b: readonly [string, string]): numb
 export class ResourceLabels {
   readonly #rules: LabelRules;
   readonly #attributes: Attributes;
-  readonly #promoted: (readonly [string, string])[];
+  readonly #promoted: ReadonlyMap<string, string>;
   readonly #target = new Map<string, string>();
 
   constructor(attributes: Attributes, rules: LabelRules) {
     this.#rules = rules;
     this.#attributes = attributes;
     const listed = new Set(rules.resourceAttributes);
-    this.#promoted = attributes
-      .filter(([key]) => listed.has(key) !== rules.promoteAll)
-      .toSorted(byKey)
-      .map(([key, value]) => [labelName(key, rules), value] as const);
+    this.#promoted = new Map(
+      attributes
+        .filter(([key]) => listed.has(key) !== rules.promoteAll)
+        .map(([key, value]) => [labelName(key, rules), value]),
+    );
     const name = get(attributes, serviceName);
     const namespace = get(attributes, serviceNamespace);
     const instance = get(attributes, serviceInstance);
@@ -47,7 +48,7 @@ export class ResourceLabels {
   /** The labels of a data point, without the name. */
   ofPoint(attributes: Attributes, scope: OtlpScope | undefined): Map<string, string> {
     const labels = this.#joined(attributes);
-    for (const [name, value] of this.#promoted) if (!labels.has(name)) labels.set(name, value);
+    for (const [name, value] of this.#promoted) if (!labels.get(name)) labels.set(name, value);
     if (scope !== undefined && this.#rules.promoteScope && scope.name !== '') this.#addScope(labels, scope);
     return this.#withTarget(labels);
   }
@@ -56,7 +57,7 @@ export class ResourceLabels {
   ofTarget(keepsIdentifying: boolean): Map<string, string> | undefined {
     const others = this.#attributes.filter(([key]) => !identifying.includes(key));
     const labels = this.#withTarget(this.#joined(keepsIdentifying ? this.#attributes : others));
-    return others.length > 0 && (labels.has('job') || labels.has('instance')) ? labels : undefined;
+    return others.length > 0 && (labels.get('job') || labels.get('instance')) ? labels : undefined;
   }
 
   /** Attributes whose names become the same are joined in the order of their keys. */
@@ -65,36 +66,32 @@ export class ResourceLabels {
     for (const [key, value] of attributes.toSorted(byKey)) {
       const name = labelName(key, this.#rules);
       const known = labels.get(name);
-      labels.set(name, known === undefined ? value : `${known};${value}`);
+      labels.set(name, known ? `${known};${value}` : value);
     }
     return labels;
   }
 
   #addScope(labels: Map<string, string>, scope: OtlpScope): void {
     for (const [key, value] of scope.attributes)
-      labels.set(labelName(`otel_scope_${key}`, this.#rules), value);
+      if (value !== '') labels.set(labelName(`otel_scope_${key}`, this.#rules), value);
     labels.set('otel_scope_name', scope.name);
     labels.set('otel_scope_version', scope.version);
     labels.set('otel_scope_schema_url', scope.schemaUrl);
   }
 
   #withTarget(labels: Map<string, string>): Map<string, string> {
-    for (const [name, value] of this.#target) labels.set(name, value);
+    for (const [name, value] of this.#target) if (value !== '') labels.set(name, value);
     return labels;
   }
 }
 
-/**
- * The label set of one series. Undefined when a name is missing or malformed, or an attribute collides with a label
- * that the series needs.
- */
+/** The label set of one series. `extra` replaces an attribute of its name. Undefined when a name is missing or malformed. */
 export function seriesLabels(
   base: ReadonlyMap<string, string>,
   name: string,
   extra?: readonly [string, string],
 ): Labels | undefined {
   if (name === '' || !name.isWellFormed()) return undefined;
-  if (extra !== undefined && base.has(extra[0])) return undefined;
   const labels = new Map(base);
   if (extra !== undefined) labels.set(extra[0], extra[1]);
   labels.set(metricNameLabel, name);

@@ -82,8 +82,20 @@ export function metricName(metric: OtlpMetric, { withSuffixes, allowUtf8 }: Name
 
 function suffixed(metric: OtlpMetric): string {
   const { main, per } = unitSuffixes(metric.unit);
-  const parts = [metric.name, main, per, metric.isMonotonic ? 'total' : '', isRatio(metric) ? 'ratio' : ''];
-  return [parts[0], ...parts.slice(1).filter((part) => part !== '')].join('_');
+  const suffixes = [per, metric.isMonotonic ? 'total' : '', isRatio(metric) ? 'ratio' : ''].filter(Boolean);
+  const stem = suffixes.reduceRight(withoutSuffix, metric.name);
+  return [stem.endsWith(main) ? stem : `${stem}_${main}`, ...suffixes].join('_');
+}
+
+/** As in Prometheus, any character before the suffix counts as its delimiter. */
+function withoutSuffix(name: string, suffix: string): string {
+  return name.endsWith(suffix) && name.length > suffix.length + 1 ? name.slice(0, -suffix.length - 1) : name;
+}
+
+/** The unit as metadata has it: `By/s` gives `bytes_per_second`. */
+export function unitName(unit: string): string {
+  const { main, per } = unitSuffixes(unit);
+  return [main, per].map(cleanUnit).filter(Boolean).join('_').replace(/_$/, '');
 }
 
 function cleanUnit(unit: string): string {
@@ -114,7 +126,10 @@ function normalized(tokens: readonly string[], metric: OtlpMetric): string[] {
 export function labelName(key: string, rules: NameRules): string {
   if (rules.allowUtf8 || key === '') return key;
   let name = key.replace(/[^a-zA-Z0-9]/gu, '_');
-  if (!rules.preserveUnderscores) name = name.replace(/__+/g, '_');
+  if (!rules.preserveUnderscores) {
+    const affix = /^__.*__$/s.test(key) ? '__' : '';
+    name = affix + name.slice(affix.length, name.length - affix.length).replace(/__+/g, '_') + affix;
+  }
   if (/^[0-9]/.test(name)) return `key_${name}`;
   return rules.sanitizeUnderscore && /^_(?!_)/.test(name) ? `key${name}` : name;
 }

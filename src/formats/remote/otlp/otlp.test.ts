@@ -98,7 +98,7 @@ test('units and types become suffixes of names, each strategy in its way', () =>
     'ratio_ratio',
     '9lives',
     'http.requests_total',
-    'io.total.bytes_bytes_per_second_total',
+    'io.total.bytes_per_second_total',
     'a  b__c_foo_per_bar baz',
   ]);
   assert.deepEqual(names({ allowUtf8: true, withSuffixes: false })[0], 'system.memory.usage');
@@ -184,7 +184,7 @@ test('histograms become classic ones with exemplars at their buckets, or native 
     String(exemplar?.labels),
     '{span_id="0011223344556677", trace_id="00112233445566778899aabbccddeeff", user="u"}',
   );
-  assert.deepEqual(batch.metadata, [{ metric: 'h_seconds', type: 'histogram', help: '', unit: 's' }]);
+  assert.deepEqual(batch.metadata, [{ metric: 'h_seconds', type: 'histogram', help: '', unit: 'seconds' }]);
   assert.deepEqual(rows(given, { convertToNhcb: true }), [
     'h_seconds {count:10, sum:12.5, (0.1,1]:4, (1,2.5]:5, (2.5,+Inf]:1} 1700000000123',
   ]);
@@ -280,16 +280,17 @@ test('values of attributes are texts as the collector gives them', () => {
   assert.equal(value({ boolValue: true }), 'true');
   assert.equal(value({ intValue: '-12' }), '-12');
   assert.equal(value({ doubleValue: 1e21 }), '1e+21');
+  assert.equal(value({ doubleValue: '-Infinity' }), '-Infinity');
   assert.equal(value({ bytesValue: 'AQI=' }), 'AQI=');
-  const list = { values: [{ stringValue: '<a>' }, { intValue: '1' }, { boolValue: false }] };
-  assert.equal(value({ arrayValue: list }), '["\\u003ca\\u003e",1,false]');
+  const list = { values: [{ stringValue: '<a&>' }, { intValue: '1' }, { boolValue: false }] };
+  assert.equal(value({ arrayValue: list }), '["<a&>",1,false]');
   const fields = {
     values: [
       { key: 'z', value: { doubleValue: 0.5 } },
       { key: 'a', value: { arrayValue: list } },
     ],
   };
-  assert.equal(value({ kvlistValue: fields }), '{"a":["\\u003ca\\u003e",1,false],"z":0.5}');
+  assert.equal(value({ kvlistValue: fields }), '{"a":["<a&>",1,false],"z":0.5}');
 });
 
 test('compressed bodies are bounded, and what is no OTLP is refused with a reason', async () => {
@@ -377,4 +378,35 @@ test('protobuf may repeat a message, replace a member of a oneof, and leave list
   const unpacked = Buffer.from(encodeOtlp(request([{ name: 'e', exponentialHistogram }])));
   unpacked.set([0x10, 1, 0x10, 2], unpacked.indexOf(Uint8Array.of(0x12, 2, 1, 2)));
   assert.deepEqual(rowsOf(decode(unpacked).batch), ['e {count:3, sum:0, (1,2]:1, (2,4]:2} 0']);
+});
+
+const seriesOf = (given: Json, changes: Partial<OtlpRules> = {}): string[] =>
+  Array.from(translate(given, changes).batch.series, String);
+
+test('a name that is not escaped gets no suffix twice', () => {
+  const cases = [
+    [counter('http_requests_total'), 'http_requests_total'],
+    [gauge('mem_bytes', 'By'), 'mem_bytes'],
+    [counter('sent.total', 'By'), 'sent_bytes_total'],
+    [gauge('cpu_ratio', '1'), 'cpu_ratio'],
+    [counter('io_per_second_total', 'By/s'), 'io_bytes_per_second_total'],
+  ] as const;
+  for (const [metric, name] of cases) assert.deepEqual(seriesOf(request([metric]), { allowUtf8: true }), [name]);
+});
+
+test('the bound of a bucket replaces an attribute le', () => {
+  const point = { timeUnixNano, count: '1', attributes: attributesOf({ le: 'x' }) };
+  const given = request([{ name: 'h', histogram: { dataPoints: [point], aggregationTemporality: 2 } }]);
+  assert.deepEqual(seriesOf(given), ['h_count{le="x"}', 'h_bucket{le="+Inf"}']);
+});
+
+test('an empty attribute counts as absent', () => {
+  const metric = gauge('m', '', { env: '', job: 'own', 'a.b': '', a_b: '2' });
+  const given = request([metric], { env: 'e', 'service.name': '' });
+  assert.deepEqual(seriesOf(given, { resourceAttributes: ['env'] }), ['m{a_b="2", env="e", job="own"}']);
+});
+
+test('the last promoted attribute of a name wins, and reserved names keep their underscores', () => {
+  const given = request([gauge('m', '', { '__x..y__': '1' })], { 'a.b': '1', a_b: '2' });
+  assert.deepEqual(seriesOf(given, { promoteAll: true, preserveUnderscores: false }), ['m{__x_y__="1", a_b="2"}']);
 });

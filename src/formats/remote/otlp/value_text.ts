@@ -28,24 +28,9 @@ function jsonText(given: AnyValue | undefined): string {
   return kind === 'stringValue' || kind === 'bytesValue' ? jsonString(valueText(given)) : valueText(given);
 }
 
-/** As encoding/json writes it. */
-function doubleText(value: number): string {
-  if (!Number.isFinite(value)) {
-    const text = Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
-    return `json: unsupported value: ${text}`;
-  }
-  // JavaScript's own form differs in a plus sign before the exponent alone, and in -0.
-  return Object.is(value, -0) ? '-0' : String(value);
-}
+const doubleText = (value: number): string => (Object.is(value, -0) ? '-0' : String(value));
 
-const htmlChars: Readonly<Record<string, string>> = {
-  '<': '\\u003c',
-  '>': '\\u003e',
-  '&': '\\u0026',
-  '\u2028': '\\u2028',
-  '\u2029': '\\u2029',
-};
-
+/** Go also escapes the line and paragraph separators. */
 function jsonString(text: string): string {
-  return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => htmlChars[char] as string);
+  return JSON.stringify(text).replaceAll('\u2028', '\\u2028').replaceAll('\u2029', '\\u2029');
 }
