@@ -1,5 +1,6 @@
 /** A model's histogram as `prometheus.Histogram`, which remote write 2.0 has alike. Counts that are integers stay integers. */
 import {
+  CounterResetHint,
   type FloatHistogram,
   HistogramCell,
   HistogramFlag,
@@ -54,7 +55,8 @@ export function writeHistogramRow(writer: ProtoWriter, timestampMs: number, row:
   writeSpans(writer, histogramTags.positiveSpans, layout.positiveSpans);
   writeCounts(writer, histogramTags.positiveSpans + afterSpans, cells, positiveAt, negativeAt);
   writer.varint(histogramTags.resetHint);
-  writer.varint(row.hint);
+  // A remote read client would trust "no reset", which is only what a sender claimed.
+  writer.varint(row.hint === CounterResetHint.NotReset ? CounterResetHint.Unknown : row.hint);
   writer.varint(histogramTags.timestamp);
   writer.int64(timestampMs);
   writeDoubles(writer, histogramTags.customValues, layout.customValues, 0, layout.customValues.length);

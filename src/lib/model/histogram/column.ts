@@ -249,9 +249,9 @@ export class HistogramColumn {
     return column;
   }
 
-  /** Only counts, sums and hints. A hint that was unknown says whether the buckets showed a reset. */
+  /** Only counts, sums and hints. A counter's hint says whether the buckets showed a reset. */
   withoutBuckets(): HistogramColumn {
-    const { Unknown, Reset, NotReset } = CounterResetHint;
+    const { Gauge, Reset, NotReset } = CounterResetHint;
     const column = new HistogramColumn(this.length);
     let totals: BucketLayout | undefined;
     for (let i = 0, previous = -1; i < this.length; i++) {
@@ -260,7 +260,7 @@ export class HistogramColumn {
         continue;
       }
       const { layout, count, sum, hint } = this.row(i, current);
-      const found = hint !== Unknown || previous < 0 ? hint : this.isReset(i, previous) ? Reset : NotReset;
+      const found = hint === Gauge || previous < 0 ? hint : this.isReset(i, previous) ? Reset : NotReset;
       if (totals?.schema !== layout.schema) totals = BucketLayout.totals(layout.schema);
       const offset = column.#newRow(i, totals, found);
       const { cells } = column.#memory;

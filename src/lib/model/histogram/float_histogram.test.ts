@@ -310,7 +310,7 @@ test('property: adding something is no reset, taking away from a populated bucke
 
 test('a reset is trusted from the hint, and found in bucket, zero bucket, count and bounds', () => {
   assert.equal(mixed.withHint(CounterResetHint.Reset).detectReset(mixed), true);
-  assert.equal(new FloatHistogram({}).withHint(CounterResetHint.NotReset).detectReset(mixed), false);
+  assert.equal(new FloatHistogram({}).withHint(CounterResetHint.NotReset).detectReset(mixed), true);
   const moved = new FloatHistogram({ ...mixed, positiveBuckets: Float64Array.of(1, 2, 0, 3) });
   assert.equal(moved.detectReset(mixed), true);
   assert.equal(new FloatHistogram({ ...mixed, zeroCount: 1 }).detectReset(mixed), true);

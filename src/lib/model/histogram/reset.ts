@@ -8,10 +8,12 @@ import { CounterResetHint, type HistogramFields } from './fields.ts';
 import { mapCustomSide, zeroCountAt } from './reconcile.ts';
 import { type Side, sideOf } from './spans.ts';
 
-/** Trusts a hint of reset or not-reset; otherwise compares (gauges too, as PromQL lets one take their rate). */
+/**
+ * Trusts a hint of reset; otherwise compares (gauges too, as PromQL lets one take their rate). "No reset" proves nothing:
+ * a sum keeps that hint when one of its series disappears.
+ */
 export function detectReset(current: HistogramFields, previous: HistogramFields): boolean {
   if (current.counterResetHint === CounterResetHint.Reset) return true;
-  if (current.counterResetHint === CounterResetHint.NotReset) return false;
   if (current.count < previous.count) return true;
   if (isCustomSchema(current.schema))
     return !isCustomSchema(previous.schema) || customReset(current, previous);

@@ -144,7 +144,6 @@ export class HistogramRow {
   detectReset(previous: HistogramRow): boolean {
     const { layout, hint } = this;
     if (hint === CounterResetHint.Reset) return true;
-    if (hint === CounterResetHint.NotReset) return false;
     if (this.count < previous.count) return true;
     if (!layout.alignsWith(previous.layout)) return this.toHistogram().detectReset(previous.toHistogram());
     if (layout.schema > previous.layout.schema) return true;

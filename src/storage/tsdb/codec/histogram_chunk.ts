@@ -6,6 +6,7 @@
 import { ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import {
   BucketLayout,
+  CounterResetHint,
   type FloatHistogram,
   HistogramCell,
   HistogramColumn,
@@ -239,6 +240,11 @@ export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, rea
   if (runs.length === 0) return;
   const { columnOf, starts: next } = planColumns(runs);
   const all = readColumns(bytes, reader.offset, next, skipsBuckets);
+  if (forgetHintedFlags(next[1] as number) && skipsBuckets) {
+    // Otherwise each comparison would decode the chunk again.
+    decodeHistogramChunk(bytes, target, { arena });
+    return;
+  }
   const wantedRows = ({ start, rows }: Run): number =>
     Math.max(0, Math.min(to, start + rows) - Math.max(from, start));
   const size = runs.reduce((sum, run) => sum + wantedRows(run) * run.layout.width, 0);
@@ -270,6 +276,18 @@ export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, rea
     firstCell += width;
     offset += count * width;
   }
+}
+
+/** In chunks of 0.6.0, `Continues` may only repeat a sender's hint. Returns whether any sample must be compared again. */
+function forgetHintedFlags(rows: number): boolean {
+  const hinted = CounterResetHint.NotReset | HistogramFlag.Continues;
+  let isAny = false;
+  for (let row = 0; row < rows; row++) {
+    if (((flagBytes[row] as number) & (HistogramFlag.Hint | resetFlags)) !== hinted) continue;
+    (flagBytes[row] as number) &= ~resetFlags;
+    isAny = true;
+  }
+  return isAny;
 }
 
 /** Copies a column into rows, four elements at a time, which saves most of the loop's checks. */
