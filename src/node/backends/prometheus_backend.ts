@@ -30,6 +30,7 @@ import type {
 import { bucketCall } from '../../storage/bucket/index.ts';
 import { cardinalityCall } from '../../storage/shards/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
+import { statusYaml } from '../config/status_yaml.ts';
 import { type FeatureList, featureList } from '../flags/feature_list.ts';
 import { countsSteps } from '../flags/features.ts';
 import { ownMetrics } from '../own_metrics.ts';
@@ -275,7 +276,7 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   configText(): string {
-    return this.#config.shownYaml;
+    return statusYaml(this.#config);
   }
 
   flags(): Readonly<Record<string, string>> {

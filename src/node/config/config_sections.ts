@@ -88,6 +88,7 @@ const retention = decode.object<StorageConfig['retention']>(
 );
 
 type Tsdb = Omit<StorageConfig, 'maxExemplars' | 'floatChunkEncoding'> & {
+  readonly derivedWindowMs: number;
   readonly chunkEncoding: { readonly floats: string };
 };
 
@@ -102,6 +103,8 @@ const chunkEncoding = decode.object<Tsdb['chunkEncoding']>(
 
 const tsdb = decode.object<Tsdb>({
   outOfOrderTimeWindowMs: field('out_of_order_time_window', duration),
+  // Prometheus prints this field in its status/config, and ignores it when reading.
+  derivedWindowMs: field('outofordertimewindow', int),
   retention: newerField('retention', retention, noRetention),
   staleSeriesCompactionThreshold: newerField('stale_series_compaction_threshold', float),
   chunkEncoding: newerField('chunk_encoding', chunkEncoding, { floats: '' }),
@@ -119,7 +122,7 @@ export const storageConfig: ObjectDecoder<StorageConfig> = decode.section<
   StorageConfig
 >(
   { tsdb: field('tsdb', tsdb, tsdb.initial()), exemplars: field('exemplars', decode.optional(exemplars)) },
-  ({ tsdb: { chunkEncoding: chosen, ...blocks }, exemplars: given }) => ({
+  ({ tsdb: { chunkEncoding: chosen, derivedWindowMs: _, ...blocks }, exemplars: given }) => ({
     ...blocks,
     floatChunkEncoding: chosen.floats === 'xor' || chosen.floats === 'xor2' ? chosen.floats : '',
     maxExemplars: given?.maxExemplars ?? maxExemplarsDefault,
