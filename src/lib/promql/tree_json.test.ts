@@ -10,6 +10,9 @@ test('each sort of node has the fields of Prometheus', () => {
     name,
     matchers: [{ name: '__name__', type: '=', value: name }],
     offset: 0,
+    offsetExpr: null,
+    anchored: false,
+    smoothed: false,
     startOrEnd: null,
     timestamp: null,
   });
@@ -27,7 +30,13 @@ test('each sort of node has the fields of Prometheus', () => {
     bool: false,
     lhs: selector('a'),
     rhs: selector('b'),
-    matching: { card: 'many-to-one', on: true, labels: ['x'], include: ['y'] },
+    matching: {
+      card: 'many-to-one',
+      on: true,
+      labels: ['x'],
+      include: ['y'],
+      fillValues: { lhs: null, rhs: null },
+    },
   });
   assert.deepEqual(json('-(label_join(a, "b", "c"))'), {
     type: 'unaryExpr',
@@ -52,6 +61,9 @@ test('each sort of node has the fields of Prometheus', () => {
     range: 300_000,
     step: 60_000,
     offset: -60_000,
+    rangeExpr: null,
+    stepExpr: null,
+    offsetExpr: null,
     timestamp: 2000,
     startOrEnd: null,
   });
@@ -59,6 +71,26 @@ test('each sort of node has the fields of Prometheus', () => {
     ...selector('a'),
     type: 'matrixSelector',
     range: 300_000,
+    rangeExpr: null,
     startOrEnd: 'end',
   });
+});
+
+test('modifiers and duration expressions are part of the tree', () => {
+  const features = { extendedRangeSelectors: true, fillModifiers: true, durationExpressions: true };
+  const json = (text: string) => JSON.parse(JSON.stringify(exprToJson(parseExpr(text, features))));
+  assert.equal(json('a[5m] anchored').anchored, true);
+  assert.equal(json('a smoothed').smoothed, true);
+  assert.deepEqual(json('a + fill_left(0) b').matching.fillValues, { lhs: 0, rhs: null });
+  const step = { type: 'durationExpr', op: 'step', lhs: null, rhs: null, wrapped: false };
+  const minute = { type: 'numberLiteral', val: '60', duration: true };
+  assert.deepEqual(json('a[(1m+step())]').rangeExpr, {
+    ...step,
+    op: '+',
+    lhs: minute,
+    rhs: step,
+    wrapped: true,
+  });
+  assert.deepEqual(json('a offset -step()').offsetExpr, { ...step, op: '-', rhs: step });
+  assert.partialDeepStrictEqual(json('a[(1m):step()]'), { range: 60_000, rangeExpr: null, stepExpr: step });
 });

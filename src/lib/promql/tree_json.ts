@@ -13,13 +13,44 @@ import {
 
 /** Durations that are not known before the query runs count as 0. */
 function millisecondsOf(duration: DurationNode | undefined): number {
+  if (duration?.kind === 'wrap') return millisecondsOf(duration.operand);
   return duration?.kind === 'seconds' ? Math.round(duration.seconds * 1000) : 0;
+}
+
+function durationJson(node: DurationNode, wrapped = false): Readonly<Record<string, unknown>> {
+  const operation = { lhs: null, op: node.kind, rhs: null, type: 'durationExpr', wrapped };
+  switch (node.kind) {
+    case 'seconds':
+      return { duration: node.isDuration, type: 'numberLiteral', val: formatFloat(node.seconds) };
+    case 'wrap':
+      return durationJson(node.operand, true);
+    case 'step':
+    case 'range':
+      return operation;
+    case 'negate':
+      return { ...operation, op: '-', rhs: durationJson(node.operand) };
+    default:
+      return { ...operation, lhs: durationJson(node.left), rhs: durationJson(node.right) };
+  }
+}
+
+/** Null for a literal. */
+function expressionOf(duration: DurationNode | undefined): object | null {
+  const json = duration && durationJson(duration);
+  return json?.['type'] === 'durationExpr' ? json : null;
+}
+
+/** JSON has no number for NaN and the infinities, and null means that nothing is filled. */
+function fillJson(value: number | undefined): number | string | null {
+  if (value === undefined) return null;
+  return Number.isFinite(value) ? value : formatFloat(value);
 }
 
 function timesOf(node: { readonly offset?: DurationNode; readonly at?: AtModifier }): object {
   const { at, offset } = node;
   return {
     offset: millisecondsOf(offset),
+    offsetExpr: expressionOf(offset),
     startOrEnd: at !== undefined && at.kind !== 'timestamp' ? at.kind : null,
     timestamp: at?.kind === 'timestamp' ? at.timestampMs : null,
   };
@@ -27,7 +58,13 @@ function timesOf(node: { readonly offset?: DurationNode; readonly at?: AtModifie
 
 function selectorJson(selector: VectorSelector): object {
   const matchers = selector.matchers.map(({ name, value, type }) => ({ name, type, value }));
-  return { matchers, name: selector.name, ...timesOf(selector) };
+  return {
+    anchored: selector.extension === 'anchored',
+    matchers,
+    name: selector.name,
+    smoothed: selector.extension === 'smoothed',
+    ...timesOf(selector),
+  };
 }
 
 function callJson(call: CallExpr): object {
@@ -50,6 +87,7 @@ function binaryJson({ op, lhs, rhs, returnBool, matching }: BinaryExpr): object 
         ? null
         : {
             card: matching.cardinality,
+            fillValues: { lhs: fillJson(matching.fillLeft), rhs: fillJson(matching.fillRight) },
             include: matching.include,
             labels: matching.labels,
             on: matching.on,
@@ -73,13 +111,16 @@ export function exprToJson(expr: Expr): object {
       return {
         ...selectorJson(expr.selector),
         range: millisecondsOf(expr.range),
+        rangeExpr: expressionOf(expr.range),
         type: 'matrixSelector',
       };
     case 'subquery':
       return {
         expr: exprToJson(expr.expr),
         range: millisecondsOf(expr.range),
+        rangeExpr: expressionOf(expr.range),
         step: millisecondsOf(expr.step),
+        stepExpr: expressionOf(expr.step),
         ...timesOf(expr),
         type: 'subquery',
       };

@@ -5,7 +5,8 @@
 
 import { supportedMechanisms } from '../../collect/discovery/index.ts';
 import { functionSignatures } from '../../lib/promql/index.ts';
-import { autoReloads, countsSteps, engineFeatures } from './features.ts';
+import { prometheusFunctionsForCheck } from '../../lib/template/index.ts';
+import { autoReloads, countsSteps, engineFeatures, sumsDeltas } from './features.ts';
 import type { NodeFlags } from './flags.ts';
 
 export type FeatureList = Readonly<Record<string, Readonly<Record<string, boolean>>>>;
@@ -18,11 +19,33 @@ const aggregations = ['avg', 'bottomk', 'count', 'count_values', 'group', 'max',
 ]);
 const experimentalAggregations = ['limit_ratio', 'limitk'];
 const operators = ['!=', '!~', '%', '*', '+', '-', '/', '<', '<=', '==', '=~', '>', '>=', '@', '^'].concat([
+  '</',
+  '>/',
   'and',
   'atan2',
   'or',
   'unless',
 ]);
+
+const otherMechanisms = [
+  'elasticache',
+  'ionos',
+  'kuma',
+  'lightsail',
+  'linode',
+  'marathon',
+  'msk',
+  'nerve',
+  'outscale',
+  'ovhcloud',
+  'rds',
+  'scaleway',
+  'serverset',
+  'stackit',
+  'triton',
+  'uyuni',
+  'vultr',
+];
 
 const all = (names: readonly string[], isOn = true): Record<string, boolean> =>
   Object.fromEntries(names.map((name) => [name, isOn]));
@@ -41,22 +64,30 @@ export function featureList(flags: NodeFlags): FeatureList {
       team_routing: flags.teamsEnable,
       rules_api: flags.webEnableRulesApi,
       remote_write_receiver: flags.webEnableRemoteWriteReceiver,
-      ...all(['exclude_alerts', 'label_values_match', 'query_warnings']),
+      otlp_write_receiver: flags.webEnableOtlpReceiver,
+      ...all(['openapi_3.1', 'openapi_3.2'], false),
+      ...all(['exclude_alerts', 'label_values_match', 'query_stats', 'query_warnings']),
       ...all(['time_range_labels', 'time_range_series']),
+    },
+    otlp_receiver: {
+      delta_conversion: sumsDeltas(flags.enableFeatures),
+      native_delta_ingestion: flags.enableFeatures.includes('otlp-native-delta-ingestion'),
     },
     prometheus: {
       agent_mode: flags.isAgent,
       auto_reload_config: autoReloads(flags),
       server_mode: !flags.isAgent,
+      stringlabels: false,
     },
     promql: {
       ...all(['at_modifier', 'bool', 'by', 'group_left', 'group_right', 'ignoring', 'negative_offset']),
       ...all(['duration_expr', 'offset', 'on', 'per_query_lookback_delta', 'subqueries', 'without']),
       anchored: engine.extendedRangeSelectors === true,
       delayed_name_removal: engine.delayedNameRemoval === true,
-      fill: engine.fillModifiers === true,
+      ...all(['fill', 'fill_left', 'fill_right'], engine.fillModifiers === true),
       per_step_stats: countsSteps(flags.enableFeatures),
       smoothed: engine.extendedRangeSelectors === true,
+      type_and_unit_labels: engine.typeAndUnitLabels === true,
     },
     promql_functions: Object.fromEntries(functions),
     promql_operators: {
@@ -64,9 +95,18 @@ export function featureList(flags: NodeFlags): FeatureList {
       ...all(experimentalAggregations, isExperimental),
       ...all(operators),
     },
-    rules: all(['keep_firing_for', 'query_offset']),
-    scrape: {},
-    service_discovery_providers: all(supportedMechanisms),
-    tsdb: all(['exemplar_storage', 'native_histograms']),
+    rules: { concurrent_rule_eval: false, keep_firing_for: true, query_offset: true },
+    scrape: {
+      extra_scrape_metrics: true,
+      start_timestamp_zero_ingestion: flags.enableFeatures.includes('created-timestamp-zero-ingestion'),
+      type_and_unit_labels: engine.typeAndUnitLabels === true,
+    },
+    service_discovery_providers: { ...all(otherMechanisms, false), ...all(supportedMechanisms) },
+    templating_functions: all(Object.keys(prometheusFunctionsForCheck)),
+    tsdb: {
+      ...all(['exemplar_storage', 'native_histograms']),
+      ...all(['delayed_compaction', 'isolation', 'st_storage', 'use_uncached_io', 'xor2_encoding'], false),
+    },
+    ui: all(['ui_v2', 'ui_v3'], false),
   };
 }

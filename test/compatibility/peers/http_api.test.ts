@@ -55,10 +55,24 @@ const ownFields: ReadonlySet<string> = new Set([
   'lastError',
 ]);
 
+/** Fields of `parse_query` that Prometheus 3.5 lacks. They are compared unless they have these values. */
+const laterFields: ReadonlyMap<string, unknown> = new Map(
+  Object.entries({
+    anchored: false,
+    smoothed: false,
+    offsetExpr: null,
+    rangeExpr: null,
+    stepExpr: null,
+    fillValues: { lhs: null, rhs: null },
+  }),
+);
+
 function comparable(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(comparable);
   if (typeof value !== 'object' || value === null) return value;
-  const kept = Object.entries(value).filter(([name]) => !ownFields.has(name));
+  const kept = Object.entries(value).filter(
+    ([name, one]) => !ownFields.has(name) && !(laterFields.has(name) && isEqual(laterFields.get(name), one)),
+  );
   return Object.fromEntries(kept.map(([name, one]) => [name, comparable(one)]));
 }
 
