@@ -95,5 +95,7 @@ test("the unit's paths yield to the environment file, and its limits to systemd'
     { storagePath: '/mnt/disk', configFile: '/etc/other.yml' },
   );
   assert.equal(setting('LimitNOFILE'), '');
+  assert.equal(setting('RestartForceExitStatus'), 'SIGHUP');
+  assert.match(setting('ExecReload'), /^\/bin\/sh -c 'kill -HUP /);
   assert.ok(Number(setting('TimeoutStopSec')) * 1000 >= started({}).remoteFlushDeadlineMs + 60_000);
 });
