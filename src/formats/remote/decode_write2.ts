@@ -5,7 +5,13 @@
  * refused with its samples and the rest is kept; a body that can't be read is refused whole.
  */
 
-import { exemplarLabels, Labels, metricNameLabel, type WriteBatch } from '../../lib/model/index.ts';
+import {
+  exemplarLabels,
+  Labels,
+  LabelsBuilder,
+  metricNameLabel,
+  type WriteBatch,
+} from '../../lib/model/index.ts';
 import type { RemoteWriteOptions } from './decode_write.ts';
 import { knownFields } from './known_fields.ts';
 import { ProtoReader } from './proto_reader.ts';
@@ -31,6 +37,8 @@ const seriesExemplar = 0x22;
 const seriesMetadata = 0x2a;
 const seriesCreated = 0x30;
 const sampleTimestamp = 0x10;
+const sampleStart = 0x18;
+const histogramStart = 0x88;
 const exemplarLabelRefs = 0x0a;
 const exemplarLabelRef = 0x08;
 const exemplarValue = 0x11;
@@ -45,6 +53,8 @@ const labelEnd = (_: Uint8Array, start: number, end: number): number => Math.min
 export interface RemoteWrite2Options extends RemoteWriteOptions {
   /** Stores a sample of value 0 at a series' created timestamp (created-timestamp-zero-ingestion). */
   readonly zeroSamples?: boolean;
+  /** A series' metadata becomes its `__type__` and `__unit__` (type-and-unit-labels). */
+  readonly typeAndUnitLabels?: boolean;
 }
 
 /** One decoder serves all senders of a thread and remembers their series. */
@@ -64,6 +74,8 @@ export class RemoteWrite2Decoder {
   #saidOf = new Float64Array(refsCountMin);
   /** The metadata mark of the current series; 0 when it has no metadata. */
   #metadataMark = 0;
+  /** Of the previous sample of the current series. */
+  #lastStartMs = 0;
 
   constructor(options: RemoteWrite2Options) {
     this.#options = options;
@@ -118,23 +130,18 @@ export class RemoteWrite2Decoder {
     const reader = this.#reader;
     const assembly = this.#assembly;
     const firstSample = assembly.columns.count;
-    let createdMs = this.#options.zeroSamples === true ? this.#createdMs(end) : 0;
+    const createdMs = this.#options.zeroSamples === true ? this.#peekTime(seriesCreated, end) : 0;
+    this.#lastStartMs = 0;
     this.#refCount = 0;
     this.#refFault = undefined;
     this.#metadataMark = 0;
     while (reader.at < end) {
       const tag = reader.tag(end);
-      if (tag === seriesSample) {
-        const sampleEnd = reader.window(end);
-        if (createdMs !== 0) this.#addZeroSample(createdMs, sampleEnd);
-        createdMs = 0;
-        assembly.readSample(reader, sampleEnd);
-      } else if (tag === seriesLabelRefs) this.#readRefs(reader.window(end));
+      if (tag === seriesSample) this.#readSample(reader.window(end), createdMs);
+      else if (tag === seriesLabelRefs) this.#readRefs(reader.window(end));
       else if (tag === seriesLabelRef) this.#readRef(end);
-      else if (tag === seriesHistogram) {
-        assembly.readHistogram(reader, reader.window(end), createdMs);
-        createdMs = 0;
-      } else if (tag === seriesExemplar) this.#readExemplar(reader.window(end));
+      else if (tag === seriesHistogram) this.#readHistogram(reader.window(end), createdMs);
+      else if (tag === seriesExemplar) this.#readExemplar(reader.window(end));
       else if (tag === seriesMetadata) this.#readMetadata(reader.window(end));
       else if (tag === seriesCreated) reader.skip(tag, end);
       else reader.skipUnknown(tag, end, knownFields.series2);
@@ -142,32 +149,37 @@ export class RemoteWrite2Decoder {
     this.#finishSeries(firstSample);
   }
 
-  /** Looks ahead for the series' created timestamp; 0 when it has none. */
-  #createdMs(end: number): number {
+  /** Looks ahead for a timestamp in the current message; 0 when it has none. */
+  #peekTime(wanted: number, end: number): number {
     const reader = this.#reader;
     const start = reader.at;
-    let createdMs = 0;
+    let timeMs = 0;
     while (reader.at < end) {
       const tag = reader.tag(end);
-      if (tag === seriesCreated) createdMs = reader.integer(end);
+      if (tag === wanted) timeMs = reader.integer(end);
       else reader.skip(tag, end);
     }
     reader.seek(start);
-    return createdMs;
+    return timeMs;
   }
 
-  /** Adds the zero sample before the next sample, if that one is later. */
-  #addZeroSample(createdMs: number, sampleEnd: number): void {
-    const reader = this.#reader;
-    const start = reader.at;
-    let timestampMs = 0;
-    while (reader.at < sampleEnd) {
-      const tag = reader.tag(sampleEnd);
-      if (tag === sampleTimestamp) timestampMs = reader.integer(sampleEnd);
-      else reader.skip(tag, sampleEnd);
-    }
-    reader.seek(start);
-    if (timestampMs !== 0) this.#assembly.addZeroSample(createdMs, timestampMs);
+  /** The start time of the sample at the cursor if it needs a zero, else 0. Older senders give `createdMs` for the series. */
+  #newStartMs(tag: number, end: number, createdMs: number): number {
+    if (this.#options.zeroSamples !== true) return 0;
+    const startMs = this.#peekTime(tag, end) || createdMs;
+    if (startMs === this.#lastStartMs) return 0;
+    this.#lastStartMs = startMs;
+    return startMs;
+  }
+
+  #readSample(end: number, createdMs: number): void {
+    const startMs = this.#newStartMs(sampleStart, end, createdMs);
+    if (startMs !== 0) this.#assembly.addZeroSample(startMs, this.#peekTime(sampleTimestamp, end));
+    this.#assembly.readSample(this.#reader, end);
+  }
+
+  #readHistogram(end: number, createdMs: number): void {
+    this.#assembly.readHistogram(this.#reader, end, this.#newStartMs(histogramStart, end, createdMs));
   }
 
   #readRefs(end: number): void {
@@ -179,13 +191,11 @@ export class RemoteWrite2Decoder {
     reader.varint64(end);
     const number = reader.high === 0 ? this.#symbols.number(reader.low) : -1;
     if (number < 0) this.#refFault = `a label refers to symbol ${reader.low}, which is not there`;
-    if (this.#refCount === this.#refs.length) {
-      if (this.#refCount >= seriesRefsMax) {
-        this.#refFault = `a series has more than ${seriesRefsMax / 2} labels`;
-        return;
-      }
-      this.#growRefs();
+    if (this.#refCount >= seriesRefsMax) {
+      this.#refFault = `a series has more than ${seriesRefsMax / 2} labels`;
+      return;
     }
+    if (this.#refCount === this.#refs.length) this.#growRefs();
     this.#refs[this.#refCount++] = number;
   }
 
@@ -199,25 +209,44 @@ export class RemoteWrite2Decoder {
 
   #finishSeries(firstSample: number): void {
     const { known } = this.#assembly;
-    const end = this.#refCount * 4;
+    const end = this.#finishKey();
     const isRight = this.#refFault === undefined && this.#refCount > 0;
     let series = -1;
     // What follows the references in the buffer may look like the rest of a longer key.
     if (isRight && known.guessEnd(this.#refView, 0) === end) series = known.take();
     else if (isRight) series = known.find(this.#refBytes, 0, end);
-    if (series < 0) series = this.#newSeries(firstSample);
+    if (series < 0) series = this.#newSeries(firstSample, end);
     if (series < 0) return;
     this.#assembly.keepSeries(series, firstSample);
     if (this.#metadataMark !== 0) this.#keepMetadata(series, this.#metadataMark);
   }
 
+  /** Returns the size of the series' cache key. If type and unit become labels, they follow the references. */
+  #finishKey(): number {
+    const count = this.#refCount;
+    if (this.#options.typeAndUnitLabels !== true) return count * 4;
+    if (count + 2 > this.#refs.length) this.#growRefs();
+    this.#refs[count] = this.#metadataMark % typesMax;
+    this.#refs[count + 1] = unitSymbolOf(this.#metadataMark);
+    return (count + 2) * 4;
+  }
+
+  /** As in Prometheus, metadata with a type or a unit replaces both labels. */
+  #withTypeAndUnit(labels: Labels): Labels {
+    const mark = this.#metadataMark;
+    if (this.#options.typeAndUnitLabels !== true || mark === 0) return labels;
+    const type = mark % typesMax === 0 ? '' : (metricTypes[mark % typesMax] ?? '');
+    const unit = this.#symbols.text(unitSymbolOf(mark)) ?? '';
+    if (type === '' && unit === '') return labels;
+    return new LabelsBuilder(labels).set('__type__', type).set('__unit__', unit).labels();
+  }
+
   /** The number of a series that comes for the first time, or -1 for one that is refused or dropped. */
-  #newSeries(firstSample: number): number {
+  #newSeries(firstSample: number, keyEnd: number): number {
     const { flat, fault } = this.#labelsOf(this.#refs.subarray(0, this.#refCount), this.#refFault);
-    const sent = Labels.fromSortedFlat(flat.slice());
+    const sent = this.#withTypeAndUnit(Labels.fromSortedFlat(flat.slice()));
     const labels = fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
-    if (labels instanceof Labels)
-      return this.#assembly.known.add(this.#refBytes, 0, this.#refCount * 4, labels);
+    if (labels instanceof Labels) return this.#assembly.known.add(this.#refBytes, 0, keyEnd, labels);
     if (labels === false) this.#assembly.dropSeries(firstSample);
     else this.#assembly.refuseSeries(sent, firstSample, labels);
     return -1;
@@ -295,7 +324,7 @@ export class RemoteWrite2Decoder {
     if (this.#assembly.known.isCached(series)) this.#saidOf[series] = mark;
     const type = metricTypes[mark % typesMax] ?? 'unknown';
     const help = this.#symbols.text(Math.floor(mark / typesMax) % numbersMax);
-    const unit = this.#symbols.text(Math.floor(mark / typesMax / numbersMax) - 1);
+    const unit = this.#symbols.text(unitSymbolOf(mark));
     if (help === undefined || unit === undefined) return;
     if (type === 'unknown' && help === '' && unit === '') return;
     this.#assembly.countObject();
@@ -313,6 +342,8 @@ function metadataMark(type: number, help: number, unit: number): number {
   if (help < 0 || unit < 0) return 0;
   return (type < typesMax ? type : 0) + typesMax * (help + numbersMax * (unit + 1));
 }
+
+const unitSymbolOf = (mark: number): number => Math.floor(mark / typesMax / numbersMax) - 1;
 
 const partSuffix = /_(?:bucket|sum|count)$/;
 

@@ -238,3 +238,48 @@ test('a request of remote write 1.0 sent by mistake has no series', () => {
   const decoded = new RemoteWrite2Decoder(options).decode(snappyCompress(Uint8Array.of(0x0a, 2, 0x12, 0)));
   assert.equal(decoded.batch.refs.length, 0);
 });
+
+test('each new start time of a sample or histogram gives one zero', () => {
+  const samples = [
+    { value: 5, timestamp: 50n, startTimestamp: 20n },
+    { value: 6, timestamp: 60n, startTimestamp: 20n },
+    { value: 7, timestamp: 70n, startTimestamp: 65n },
+  ];
+  const histograms = [{ timestamp: 70n, startTimestamp: 65n }];
+  const bytes = request(
+    ['', '__name__', 'c', 'h'],
+    [
+      { labelsRefs: [1, 2], samples },
+      { labelsRefs: [1, 3], histograms },
+    ],
+  );
+  const { batch, zeroSamplesAt } = new RemoteWrite2Decoder({ ...options, zeroSamples: true }).decodeRequest(
+    bytes,
+  );
+  assert.deepEqual([...batch.timestamps], [20, 50, 60, 65, 70, 65, 70]);
+  assert.deepEqual(zeroSamplesAt, [0, 3, 5]);
+  assert.equal(new RemoteWrite2Decoder(options).decodeRequest(bytes).batch.refs.length, 4);
+});
+
+test('where it is wanted, type and unit become labels and tell series apart', () => {
+  const decoder = new RemoteWrite2Decoder({ ...options, typeAndUnitLabels: true });
+  const series = { labelsRefs: [1, 2], samples: [{ timestamp: 1n }] };
+  const bytes = request(
+    ['', '__name__', 'm', 'bytes', '__type__', 'info'],
+    [
+      { ...series, metadata: { type: 1, unitRef: 3 } },
+      { ...series, metadata: { type: 2 } },
+      series,
+      { ...series, labelsRefs: [1, 2, 4, 5], metadata: {} },
+      { ...series, labelsRefs: [1, 2, 4, 5], metadata: { unitRef: 3 } },
+    ],
+  );
+  for (let round = 0; round < 2; round++)
+    assert.deepEqual(names(decoder.decodeRequest(bytes)), [
+      'm{__type__="counter", __unit__="bytes"}',
+      'm{__type__="gauge"}',
+      'm',
+      'm{__type__="info"}',
+      'm{__unit__="bytes"}',
+    ]);
+});

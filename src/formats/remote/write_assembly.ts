@@ -39,6 +39,9 @@ const rostersMax = 256;
 /** Batches that are being stored at a time and whose columns are used again. */
 const lentBatchesMax = 8;
 
+/** Senders repeat a start time with every sample. The head would refuse an older zero. */
+const startAgeMaxMs = 3_600_000;
+
 const shownSeriesLengthMax = 300;
 
 const sampleValue = 0x09;
@@ -317,9 +320,10 @@ export class WriteAssembly {
     else this.columns.setWords(this.#addSample(timestampMs), valueLow, valueHigh);
   }
 
-  /** Adds a sample of value 0 at the created timestamp, if `beforeMs` is later. */
+  /** Adds a sample of value 0 at the created timestamp, if `beforeMs` is up to an hour later. 0 means that there is none. */
   addZeroSample(createdMs: number, beforeMs: number): void {
-    if (!Number.isSafeInteger(createdMs) || createdMs >= beforeMs) return;
+    if (createdMs === 0 || !Number.isSafeInteger(createdMs)) return;
+    if (createdMs >= beforeMs || createdMs < beforeMs - startAgeMaxMs) return;
     const at = this.#addSample(createdMs);
     this.columns.setWords(at, 0, 0);
     this.#zeroSamplesAt.push(at);
@@ -336,7 +340,7 @@ export class WriteAssembly {
     }
     try {
       const histogram = draft.build();
-      if (createdMs !== 0 && timestampMs !== 0) this.#addZeroHistogram(createdMs, timestampMs, histogram);
+      if (createdMs !== 0 && timestampMs !== 0) this.addZeroHistogram(createdMs, timestampMs, histogram);
       this.#histogramAt = this.#addSample(timestampMs);
       this.columns.setHistogram(this.#histogramAt, histogram);
     } catch (error) {
@@ -345,7 +349,7 @@ export class WriteAssembly {
     }
   }
 
-  #addZeroHistogram(createdMs: number, beforeMs: number, like: FloatHistogram): void {
+  addZeroHistogram(createdMs: number, beforeMs: number, like: FloatHistogram): void {
     const before = this.#zeroSamplesAt.length;
     this.addZeroSample(createdMs, beforeMs);
     if (this.#zeroSamplesAt.length === before) return;

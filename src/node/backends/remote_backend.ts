@@ -82,7 +82,7 @@ export interface RemoteBackendDeps {
 
 export class NodeRemoteBackend implements RemoteBackend {
   readonly #deps: RemoteBackendDeps;
-  readonly #zeroSamples: boolean;
+  readonly #features: { readonly zeroSamples: boolean; readonly typeAndUnitLabels: boolean };
   readonly #gate: Gate;
   readonly #federationErrors: Counter;
   readonly #federationWarnings: Counter;
@@ -90,7 +90,10 @@ export class NodeRemoteBackend implements RemoteBackend {
 
   constructor(deps: RemoteBackendDeps) {
     this.#deps = deps;
-    this.#zeroSamples = deps.features.includes('created-timestamp-zero-ingestion');
+    this.#features = {
+      zeroSamples: deps.features.includes('created-timestamp-zero-ingestion'),
+      typeAndUnitLabels: deps.features.includes('type-and-unit-labels'),
+    };
     const gate = new Gate({
       max: deps.limits.readsMax,
       waitingMax: readsWaitingMax,
@@ -134,7 +137,7 @@ export class NodeRemoteBackend implements RemoteBackend {
         body,
         protocol,
         hasWaited,
-        zeroSamples: this.#zeroSamples,
+        ...this.#features,
         ...this.#writeRules(permit),
         replicaLabel,
       };
@@ -144,7 +147,11 @@ export class NodeRemoteBackend implements RemoteBackend {
 
   async otlp(body: OtlpBody, signal?: AbortSignal, permit: Permit = {}, sender = ''): Promise<WriteResponse> {
     return this.#admitted({ permit, sender, bytes: otlpSize(body), signal }, () => {
-      const rules = otlpRules(this.#config().otlp, this.#deltaRule());
+      const rules = {
+        ...otlpRules(this.#config().otlp, this.#deltaRule()),
+        ...this.#features,
+        lookbackMs: this.#deps.limits.lookbackMs,
+      };
       const request = { body, rules, ...this.#writeRules(permit) };
       return callThread(this.#deps.workers.next(), otlpCall, request, { transfer: movable(body.bytes) });
     });

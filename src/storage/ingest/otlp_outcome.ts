@@ -8,7 +8,7 @@ import type { IngestOutcome } from './ingest_outcome.ts';
 import { remoteWriteOutcome } from './write_outcome.ts';
 
 /**
- * Two kinds of refused sample do not fail the request: `target_info`, which the sender did not send, and a delta that another
+ * Two kinds of refused sample do not fail the request: a generated one (`target_info`, a zero at a start time), and a delta that another
  * has overtaken. The latter is reported as a partial success, like the points that were not translated.
  */
 export function otlpOutcome(decoded: DecodedOtlp, outcome: IngestOutcome): RemoteWriteOutcome {
@@ -17,7 +17,7 @@ export function otlpOutcome(decoded: DecodedOtlp, outcome: IngestOutcome): Remot
   const overtaken = places.filter(
     (at) => batch.startTimes?.[at] === deltaStartTime && outcome.verdicts?.[at] === SampleVerdict.outOfOrder,
   );
-  const zeroSamplesAt = [...new Set([...targetInfoAt, ...overtaken])];
+  const zeroSamplesAt = [...new Set([...(decoded.zeroSamplesAt ?? []), ...targetInfoAt, ...overtaken])];
   const response = remoteWriteOutcome({ ...decoded, zeroSamplesAt }, outcome);
   const [first] = overtaken;
   const reason =

@@ -175,7 +175,7 @@ export class RemoteWrites {
   }
 
   #newWriteDecoder(sender: Omit<RemoteWriteRequest, 'body'>): Decoder {
-    const { protocol, zeroSamples } = sender;
+    const { protocol, zeroSamples, typeAndUnitLabels = false } = sender;
     const options = {
       sizeMax: requestBytesMax,
       hashSeed: this.#hashSeed,
@@ -185,7 +185,7 @@ export class RemoteWrites {
     };
     return protocol === 1
       ? new RemoteWriteDecoder(options)
-      : new RemoteWrite2Decoder({ ...options, zeroSamples });
+      : new RemoteWrite2Decoder({ ...options, zeroSamples, typeAndUnitLabels });
   }
 
   /** The caches of an earlier policy would keep their share of the memory. */

@@ -17,6 +17,7 @@ export interface RemoteWriteRequest extends WriteRules {
   readonly protocol: 1 | 2;
   /** Whether a sample of value 0 is stored where a series says that it began to count. */
   readonly zeroSamples: boolean;
+  readonly typeAndUnitLabels?: boolean;
   /** For admission. */
   readonly hasWaited?: boolean;
 }

@@ -13,6 +13,11 @@ export interface OtlpRules extends LabelRules {
    * dropped for the given reason.
    */
   readonly deltas: 'totals' | 'native' | { readonly refusal: string };
+  /** A cumulative point is preceded by a zero at its start time (created-timestamp-zero-ingestion). */
+  readonly zeroSamples?: boolean;
+  readonly typeAndUnitLabels?: boolean;
+  /** `target_info` is repeated at half of this. */
+  readonly lookbackMs?: number;
 }
 
 export interface Family {
@@ -24,6 +29,8 @@ export interface Family {
   readonly isSummed: boolean;
   /** Its points are deltas, and are stored as such. */
   readonly isDelta: boolean;
+  /** Its series get a zero at a point's start time. That would be a false value in a gauge, and reset a total of deltas. */
+  readonly startsAtZero: boolean;
 }
 
 export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
@@ -37,7 +44,9 @@ export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
     help,
     unit: unitName(unit),
   };
-  return { kind, metadata, refusal: refusalOf(metric, rules), isSummed, isDelta };
+  const startsAtZero =
+    rules.zeroSamples === true && kind !== 'gauge' && temporality === Temporality.Cumulative;
+  return { kind, metadata, refusal: refusalOf(metric, rules), isSummed, isDelta, startsAtZero };
 }
 
 function typeOf({ kind, isMonotonic }: OtlpMetric): string {

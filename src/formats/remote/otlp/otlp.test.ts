@@ -391,7 +391,8 @@ test('a name that is not escaped gets no suffix twice', () => {
     [gauge('cpu_ratio', '1'), 'cpu_ratio'],
     [counter('io_per_second_total', 'By/s'), 'io_bytes_per_second_total'],
   ] as const;
-  for (const [metric, name] of cases) assert.deepEqual(seriesOf(request([metric]), { allowUtf8: true }), [name]);
+  for (const [metric, name] of cases)
+    assert.deepEqual(seriesOf(request([metric]), { allowUtf8: true }), [name]);
 });
 
 test('the bound of a bucket replaces an attribute le', () => {
@@ -408,5 +409,45 @@ test('an empty attribute counts as absent', () => {
 
 test('the last promoted attribute of a name wins, and reserved names keep their underscores', () => {
   const given = request([gauge('m', '', { '__x..y__': '1' })], { 'a.b': '1', a_b: '2' });
-  assert.deepEqual(seriesOf(given, { promoteAll: true, preserveUnderscores: false }), ['m{__x_y__="1", a_b="2"}']);
+  assert.deepEqual(seriesOf(given, { promoteAll: true, preserveUnderscores: false }), [
+    'm{__x_y__="1", a_b="2"}',
+  ]);
+});
+
+test('where it is wanted, cumulative points get a zero at a recent start time', () => {
+  const point = { timeUnixNano, startTimeUnixNano: '1699999990000000000' };
+  const data = (more: Json, aggregationTemporality = 2) => ({
+    dataPoints: [{ ...point, ...more }],
+    aggregationTemporality,
+  });
+  const given = request([
+    { name: 'c', sum: data({ asInt: '5' }) },
+    { name: 'e', exponentialHistogram: data({ count: '1', positive: { bucketCounts: ['1'] } }) },
+    { name: 'd', sum: data({ asInt: '5' }, 1) },
+    { name: 'g', gauge: { dataPoints: [{ ...point, asInt: '5' }] } },
+    { name: 'old', sum: data({ asInt: '5', startTimeUnixNano: '1600000000000000000' }) },
+  ]);
+  const plain = rows(given, { deltas: 'totals' });
+  const { batch, zeroSamplesAt } = translate(given, { deltas: 'totals', zeroSamples: true });
+  assert.deepEqual(rowsOf(batch), [...plain, 'c 0 1699999990000', 'e {count:0, sum:0} 1699999990000'].sort());
+  assert.deepEqual(zeroSamplesAt, [0, 2]);
+});
+
+test('where it is wanted, type and unit become labels, except of target_info', () => {
+  const given = request([counter('c', 'By'), gauge('g')], { 'service.name': 's', a: 'b' });
+  assert.deepEqual(seriesOf(given, { typeAndUnitLabels: true }), [
+    'c_bytes_total{__type__="counter", __unit__="bytes", job="s"}',
+    'g{__type__="gauge", job="s"}',
+    'target_info{a="b", job="s"}',
+  ]);
+});
+
+test('target_info is sampled throughout the points of a request', () => {
+  const dataPoints = [1000, 1200, 1400, 9000].map((second) => ({ timeUnixNano: `${second}000000000` }));
+  const given = request([{ name: 'm', gauge: { dataPoints } }], { 'service.name': 's', a: 'b' });
+  const { batch, targetInfoAt } = translate(given);
+  assert.deepEqual(
+    targetInfoAt.map((at) => Number(batch.timestamps[at]) / 1000),
+    [1000, 1150, 1300, 1450, 8950, 9000],
+  );
 });

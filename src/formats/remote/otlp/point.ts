@@ -39,6 +39,8 @@ export interface Buckets {
 
 export class Point {
   timestampMs = 0;
+  /** 0 if unknown. */
+  startMs = 0;
   /** Says that the series has ended. */
   isStale = false;
   value = 0;
@@ -71,7 +73,7 @@ export class Point {
   }
 
   #clear(): void {
-    this.timestampMs = this.value = this.count = this.sum = this.scale = this.zeroCount = 0;
+    this.timestampMs = this.startMs = this.value = this.count = this.sum = this.scale = this.zeroCount = 0;
     this.isStale = this.hasSum = false;
     this.bounds.length = this.values.length = 0;
     this.positive.offset = this.positive.counts.length = 0;
@@ -82,9 +84,10 @@ export class Point {
   #readField(reader: ProtoReader, name: string, tag: number, end: number): void {
     switch (name) {
       case 'timeUnixNano':
-        reader.fixed64(end);
-        // 2^32 ns are 4,294 ms and 967,296 ns. Divided like this, no step is rounded.
-        this.timestampMs = reader.high * 4294 + Math.floor((reader.high * 967_296 + reader.low) / 1e6);
+        this.timestampMs = milliseconds(reader, end);
+        break;
+      case 'startTimeUnixNano':
+        this.startMs = milliseconds(reader, end);
         break;
       case 'asDouble':
         this.value = reader.float(end);
@@ -157,6 +160,12 @@ function readBuckets(reader: ProtoReader, end: number, buckets: Buckets): void {
 /** The field's numbers start before this offset. It has only one unless it is packed. */
 function listEnd(reader: ProtoReader, tag: number, end: number): number {
   return (tag & 7) === Wire.bytes ? reader.window(end) : reader.at + 1;
+}
+
+function milliseconds(reader: ProtoReader, end: number): number {
+  reader.fixed64(end);
+  // 2^32 ns are 4,294 ms and 967,296 ns. Divided like this, no step is rounded.
+  return reader.high * 4294 + Math.floor((reader.high * 967_296 + reader.low) / 1e6);
 }
 
 function fixedCount(reader: ProtoReader, end: number): number {

@@ -7,6 +7,23 @@ import { admission, type WriteRules } from '../write_rules.ts';
 
 export const targetInfoName = 'target_info';
 
+/**
+ * When to sample `target_info` so that a join finds it for every point: each half lookback from the oldest point, and at the
+ * newest. Unlike Prometheus it skips long gaps, so that one wrong timestamp cannot cause millions of samples.
+ */
+export function targetInfoTimes(pointTimes: ReadonlySet<number>, lookbackMs = 300_000): number[] {
+  const sorted = [...pointTimes].sort((a, b) => a - b);
+  const oldestMs = sorted[0] as number;
+  const newestMs = sorted.at(-1) as number;
+  const stepMs = Math.max(1, Math.floor(lookbackMs / 2));
+  const times = new Set<number>();
+  for (const timeMs of sorted) {
+    const beforeMs = timeMs - ((timeMs - oldestMs) % stepMs);
+    times.add(beforeMs).add(Math.min(beforeMs + stepMs, newestMs));
+  }
+  return [...times];
+}
+
 /** `points` are the labels of the resource's data points. Undefined if none of them brings `info` into the selectors. */
 export type FitTargetInfo = (
   info: Labels,

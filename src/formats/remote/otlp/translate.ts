@@ -1,5 +1,5 @@
 /**
- * One OTLP request as a write batch, series for series as Prometheus 3.5 makes them (its storage/remote/otlptranslator, which
+ * One OTLP request as a write batch, series for series as Prometheus 3.12 makes them (its storage/remote/otlptranslator, which
  * is the collector's prometheusremotewrite translator). Texts are decoded only for a point whose series are not known.
  */
 import {
@@ -20,7 +20,7 @@ import type { MetricKind, OtlpScope } from './model.ts';
 import { fromExplicit, fromExponential } from './native.ts';
 import { Point } from './point.ts';
 import { enter, readGroup, readMetric, readRequest } from './read_groups.ts';
-import { type FitTargetInfo, targetInfoName } from './target_info.ts';
+import { type FitTargetInfo, targetInfoName, targetInfoTimes } from './target_info.ts';
 
 /** `rejected` and `firstError` are about samples that the sender may not write. */
 export interface DecodedOtlp extends DecodedRemoteWrite {
@@ -50,7 +50,9 @@ export class Translation {
   #resource: ResourceLabels | undefined;
   #scope: OtlpScope | undefined;
   /** Of all points of the current resource, including dropped ones. */
-  #newestMs = 0;
+  readonly #times = new Set<number>();
+  /** Where the series of the current point get a zero, or 0. */
+  #zeroMs = 0;
 
   constructor(
     request: Uint8Array,
@@ -83,14 +85,17 @@ export class Translation {
     const scopes = readGroup(this.#reader, at, known.resource);
     known.recognize(known.resource);
     this.#resource = undefined;
-    this.#newestMs = 0;
+    this.#times.clear();
     for (const scope of scopes) for (const metric of this.#readScope(scope)) this.#addMetric(metric);
-    if (this.#newestMs === 0) return;
+    if (this.#times.size === 0) return;
     if (!known.findTargetInfo()) this.#defineTargetInfo(scopes);
     if (known.seriesCount === 0) return;
-    this.#point.timestampMs = this.#newestMs;
     this.#point.isStale = false;
-    this.#add(Slot.Only, 1);
+    this.#zeroMs = 0;
+    for (const timeMs of targetInfoTimes(this.#times, this.#rules.lookbackMs)) {
+      this.#point.timestampMs = timeMs;
+      this.#add(Slot.Only, 1);
+    }
   }
 
   #readScope(at: number): number[] {
@@ -102,8 +107,9 @@ export class Translation {
 
   #readPoint(at: number, kind: MetricKind): Point {
     const point = this.#point;
+    const previousMs = this.#times.size === 0 ? 0 : point.timestampMs;
     point.read(this.#reader, at, kind, this.#known.attributes);
-    this.#newestMs = Math.max(this.#newestMs, point.timestampMs);
+    if (point.timestampMs !== previousMs && point.timestampMs !== 0) this.#times.add(point.timestampMs);
     return point;
   }
 
@@ -135,6 +141,7 @@ export class Translation {
   #addPoint(family: Family): void {
     const { kind } = family;
     const name = family.metadata.metric;
+    this.#zeroMs = family.startsAtZero && !this.#point.isStale ? this.#point.startMs : 0;
     if (kind === 'gauge' || kind === 'sum') {
       this.#findOnlySeries(name);
       this.#add(Slot.Only, this.#point.value);
@@ -180,7 +187,7 @@ export class Translation {
       return;
     }
     this.#findOnlySeries(metadata.metric);
-    const at = this.#addSample(Slot.Only);
+    const at = this.#addSample(Slot.Only, histogram);
     if (at >= 0) this.#assembly.columns.setHistogram(at, histogram);
     this.#addExemplars();
   }
@@ -194,14 +201,20 @@ export class Translation {
   }
 
   /** Returns where the value belongs, or -1 if the series is not stored. */
-  #addSample(slot: number): number {
+  #addSample(slot: number, histogram?: FloatHistogram): number {
     const assembly = this.#assembly;
     const series = this.#known.series(slot);
     if (series === invalidSeries) {
       this.#drop('a series has labels that are not valid');
       return -1;
     }
-    const at = assembly.columns.add(0, this.#point.timestampMs);
+    const { timestampMs } = this.#point;
+    const first = assembly.columns.count;
+    if (this.#zeroMs !== 0 && series >= 0) {
+      if (histogram === undefined) assembly.addZeroSample(this.#zeroMs, timestampMs);
+      else assembly.addZeroHistogram(this.#zeroMs, timestampMs, histogram);
+    }
+    const at = assembly.columns.add(0, timestampMs);
     if (series === refusedSeries) {
       const { labels, reason } = this.#known.refusal(slot);
       assembly.refuseSeries(labels, at, reason);
@@ -211,7 +224,7 @@ export class Translation {
       assembly.dropSeries(at);
       return -1;
     }
-    assembly.keepSeries(series, at, this.#known.source(slot));
+    assembly.keepSeries(series, first, this.#known.source(slot));
     if (this.#known.isTargetInfo(slot)) this.#targetInfoAt.push(at);
     return at;
   }
@@ -289,6 +302,15 @@ export class Translation {
 
   #pointLabels(): Map<string, string> {
     this.#scope ??= decodeScope(this.#known.scope.bytes);
-    return this.#resourceLabels().ofPoint(decodeAttributes(this.#known.attributes.bytes), this.#scope);
+    const labels = this.#resourceLabels().ofPoint(
+      decodeAttributes(this.#known.attributes.bytes),
+      this.#scope,
+    );
+    if (this.#rules.typeAndUnitLabels === true) {
+      const { type, unit } = this.#known.family().metadata;
+      if (type !== 'unknown') labels.set('__type__', type);
+      if (unit !== '') labels.set('__unit__', unit);
+    }
+    return labels;
   }
 }

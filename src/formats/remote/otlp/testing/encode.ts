@@ -50,6 +50,7 @@ const numberPoint: Shape = () => ({
   flags: [8, 'uint'],
 });
 const histogramPoint: Shape = () => ({
+  startTimeUnixNano: [2, 'fixed'],
   timeUnixNano: [3, 'fixed'],
   count: [4, 'fixed'],
   sum: [5, 'double'],
@@ -62,6 +63,7 @@ const histogramPoint: Shape = () => ({
 const buckets: Shape = () => ({ offset: [1, 'sint'], bucketCounts: [2, 'uints'] });
 const exponentialPoint: Shape = () => ({
   attributes: [1, keyValue],
+  startTimeUnixNano: [2, 'fixed'],
   timeUnixNano: [3, 'fixed'],
   count: [4, 'fixed'],
   sum: [5, 'double'],
@@ -73,6 +75,7 @@ const exponentialPoint: Shape = () => ({
   exemplars: [11, exemplar],
 });
 const summaryPoint: Shape = () => ({
+  startTimeUnixNano: [2, 'fixed'],
   timeUnixNano: [3, 'fixed'],
   count: [4, 'fixed'],
   sum: [5, 'double'],
