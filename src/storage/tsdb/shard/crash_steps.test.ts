@@ -122,11 +122,11 @@ test('the migration of blocks into files reports its progress', async () => {
   ];
   disk.files.isFull = true;
   await directory.maintain();
-  assert.deepEqual(state(), [3, 0, 2]);
+  assert.deepEqual(state(), [5, 0, 2]);
   assert.match(directory.migration.progress.failure ?? '', /No space/);
   disk.files.isFull = false;
   await directory.maintain();
-  assert.deepEqual(state(), [3, 2, 0]);
+  assert.deepEqual(state(), [5, 2, 0]);
 });
 
 test('a catalog that is rebuilt from the files has the tombstones and the number of the last deletion', async () => {
