@@ -80,7 +80,9 @@ export class FollowedShards {
       const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
       if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
       if (purpose !== 'handoff' && !hosted.hasData(shard))
-        return purpose === 'follow' && this.#deps.room?.accepts(shard) === false ? undefined : emptyReplica;
+        return purpose === 'follow' && probe.stamps.size > 0 && this.#deps.room?.accepts(shard) === false
+          ? undefined
+          : emptyReplica;
       await hosted.host(shard);
       const actor = this.#deps.replication.actors.get(shard);
       return actor?.ask<ProbeResult>((replyTo) => ({ type: 'probe', probe, replyTo }), responseDeadlineMs);
