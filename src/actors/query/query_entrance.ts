@@ -25,7 +25,7 @@ export interface QueryWork {
 
 export interface QueryTicket {
   /** Takes the statistics of its queries. Lookups and failed queries have none. */
-  leave(stats: readonly QueryStats[]): void;
+  leave(stats: readonly QueryStats[] | undefined): void;
 }
 
 interface Options {
@@ -87,8 +87,8 @@ const baseCost = 10_000;
 /** For work without statistics. */
 const samplesPerMs = 2_000;
 
-function costOf(stats: readonly QueryStats[], tookMs: number): number {
-  if (stats.length === 0) return baseCost + tookMs * samplesPerMs;
+function costOf(stats: readonly QueryStats[] | undefined, tookMs: number): number {
+  if (stats === undefined) return baseCost + tookMs * samplesPerMs;
   return stats.reduce(
     (sum, { samples }) => sum + samples.totalSamples + samples.series * samplesPerSeries,
     baseCost,

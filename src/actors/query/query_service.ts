@@ -179,7 +179,7 @@ export class QueryService {
       // The worker is too busy to notice the timeout itself.
       throw new QueryTimeoutError('expression evaluation');
     } finally {
-      ticket.leave(response?.stats ? [response.stats] : []);
+      ticket.leave(response?.stats && [response.stats]);
       const querySeconds = (this.#clock.monotonicMs() - startedMs) / 1000 - queueSeconds;
       this.usage.add(turn, { queries: 1, querySeconds });
     }

@@ -193,7 +193,7 @@ export class RuleSources {
     const work = { ...rule, source: spec.consumer ?? '', rangeMs: 0, waitMaxMs: spec.limits.timeoutMs };
     const ticket = await this.#entrance.enter(work, signal);
     turn.queueSeconds = (clock.monotonicMs() - startMs) / 1000;
-    let results: BatchResults = [];
+    let results: BatchResults | undefined;
     try {
       const isTableOld = !(await this.#table.isCurrent());
       signal.throwIfAborted();
@@ -204,7 +204,7 @@ export class RuleSources {
       // Alerts keep their state while a shard split prevents this worker from reading.
       throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
-      ticket.leave(results.flatMap((result) => (typeof result === 'string' ? [] : (result.stats ?? []))));
+      ticket.leave(results?.flatMap((result) => (typeof result === 'string' ? [] : (result.stats ?? []))));
     }
   }
 
