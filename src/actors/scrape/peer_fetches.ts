@@ -110,8 +110,7 @@ export class PeerFetches {
     if (pool === undefined || target === undefined)
       throw new CodedError('unavailable', `${view.self} has not discovered this target`);
     const { config, client } = pool;
-    const ticket = await pool.admission.enter(0, signal);
-    ticket.sent();
+    const ticket = pool.admission.enterForPeer();
     let isConnected = false;
     try {
       const { body, release, ...outcome } = await client.get({

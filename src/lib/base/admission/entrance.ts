@@ -124,6 +124,11 @@ export class Entrance {
     return this.#ticket(flow, work, part);
   }
 
+  /** For work that a peer has admitted. If it waited here, two nodes could wait for each other. */
+  enterAtOnce(work: Work): Ticket {
+    return this.#ticket(this.#flowOf(work), work, 'main');
+  }
+
   /** Rejects with OverloadError, or with the signal's reason. */
   async enter(work: Work, waitMaxMs: number, signal?: AbortSignal): Promise<Ticket> {
     signal?.throwIfAborted();
