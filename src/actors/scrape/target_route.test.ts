@@ -7,7 +7,7 @@ import { RouteHints } from './route_hints.ts';
 import { TargetRoute } from './target_route.ts';
 
 /** A number is the time that a response takes. */
-type Behavior = number | 'dropped' | 'refused' | '403' | '503';
+type Behavior = number | 'dropped' | 'refused' | '401' | '403' | '503';
 
 /** `a` owns the target. */
 function routeOf(at: Record<string, Behavior>, host = '10.0.0.1', hints = new RouteHints()) {
@@ -97,4 +97,23 @@ test('the error is that of the node with a route, or says that this node is down
   assert.match((await scrape()).join(), /refused$/);
   delete at['b'];
   assert.deepEqual(await scrape(), ['a timeout; failed to fetch through b: the node is down']);
+});
+
+test('the owner retries its own route while the peer gets an error status', async () => {
+  const at: Record<string, Behavior> = { a: 'refused', b: 5 };
+  const scrape = routeOf(at);
+  await scrape(4);
+  Object.assign(at, { a: 5, b: '401' });
+  assert.deepEqual(await scrape(5), ['b 401', 'b 401', 'b 401', 'a a', 'a a']);
+});
+
+test('a target that has hung in another network is found within three scrapes', async () => {
+  for (let hung = 1; hung <= 10; hung++) {
+    const at: Record<string, Behavior> = { a: 'dropped', b: 'dropped', c: Infinity };
+    const scrape = routeOf(at);
+    await scrape(hung);
+    at['c'] = 5;
+    const down = (await scrape(25)).filter((line) => line.endsWith('timeout')).length;
+    assert.ok(down < 3, `${down} failed scrapes after a hang of ${hung}`);
+  }
 });

@@ -97,20 +97,21 @@ export class TargetRoute implements Racer {
 
   /** Lazy, so a healthy target costs only the first step. */
   *#attempts(first: string | undefined, timeoutMs: number): Generator<Attempt, void> {
-    const hasFailed = this.#failures?.has(first) === true;
+    const failure = this.#failures?.get(first);
     const briefMs = Math.min(headStartMs.unlikely, timeoutMs / 20);
     const stepMs = Math.min(headStartMs.untried, timeoutMs / (2 * this.#deps.peers().length + 1));
     // A route that begins to drop packets leaves its connections open.
     const overdueMs = Math.max(timeoutMs / 2, 4 * (this.#tookMs ?? timeoutMs));
-    const retriesOwn = first !== self && !hasFailed && this.#isOwnRetryDue();
+    // An error status can end the scrape before the alternatives, so this node cannot wait for its turn among them.
+    const retriesOwn = first !== self && !isUnanswered(failure?.error) && this.#isOwnRetryDue();
     if (retriesOwn) yield { peer: self, waitMs: briefMs };
-    if (hasFailed || this.#isProbablyRemote()) yield { peer: first, waitMs: briefMs };
+    if (failure !== undefined || this.#isProbablyRemote()) yield { peer: first, waitMs: briefMs };
     else if (first === self) yield { peer: self, waitMs: stepMs, connectedWaitMs: overdueMs };
     else yield { peer: first, waitMs: overdueMs };
     const others = [...(retriesOwn || this.#own.isRunning ? [] : [self]), ...this.#peersInOrder()];
     for (const peer of this.#alternatives(
       others.filter((node) => node !== first),
-      hasFailed,
+      failure,
     ))
       yield { peer, waitMs: stepMs };
   }
@@ -132,13 +133,12 @@ export class TargetRoute implements Racer {
   }
 
   /** Each node tries a failing target once. After that they take turns, at less than one attempt per scrape. */
-  #alternatives(nodes: (string | undefined)[], hasFailed: boolean): (string | undefined)[] {
-    const failures = [...(this.#failures ?? [])];
+  #alternatives(nodes: (string | undefined)[], ofFirst: Failure | undefined): (string | undefined)[] {
     const untried = nodes.filter((node) => this.#failures?.has(node) !== true);
-    const isStrained = failures.some(([, failure]) => failure.isStrained);
-    const isTurn = isStrained ? this.#scrapes % strainedScrapes === 0 : this.#scrapes % 3 !== 0;
-    const tried = failures.map(([node]) => node).filter((node) => nodes.includes(node));
-    return [...untried, ...tried.slice(0, isTurn && hasFailed ? 1 : 0)];
+    // Unless the first node connects, a further request is the only one that the target gets.
+    const isTurn = ofFirst?.isStrained ? this.#scrapes % strainedScrapes === 0 : this.#scrapes % 3 !== 0;
+    const tried = [...(this.#failures?.keys() ?? [])].filter((node) => nodes.includes(node));
+    return [...untried, ...tried.slice(0, isTurn && ofFirst !== undefined ? 1 : 0)];
   }
 
   fetch(peer: string | undefined, get: HttpGet): Promise<HttpResponse> {
