@@ -84,7 +84,10 @@ class DnsLookups {
     try {
       // Read anew each time: a container's resolver may change under it.
       const config = await this.#readConfig();
-      this.#known.set(name, this.#group(name, await this.#lookUp(name, config, signal)));
+      this.#known.set(
+        name,
+        this.#group(name, await this.#client.search(config, (used) => this.#lookUp(name, used, signal))),
+      );
     } catch (error) {
       if (signal.aborted) return;
       metrics.dnsLookupFailures.inc();

@@ -11,6 +11,9 @@ const serversMax = 256;
 /** No records: the name does not exist. */
 type Outcome = { readonly records: readonly DnsRecord[] | undefined } | Error;
 
+/** `isPatient`: a silent server gets its whole timeout. */
+type QueryConfig = ResolverConfig & { readonly isPatient?: boolean };
+
 interface ServerState {
   responses: number;
   /** A query has timed out, and there has been no response since it was sent. */
@@ -22,6 +25,8 @@ export class DnsClient {
   readonly #random: Random;
   readonly #acceptsPart: boolean;
   readonly #servers = new Map<string, ServerState>();
+  /** How often a server was passed over. */
+  #passes = 0;
   #exchange: Promise<typeof import('./exchange.ts')> | undefined;
 
   /** `acceptsPart`: some of a name's records will do if the server cannot send all. */
@@ -31,11 +36,21 @@ export class DnsClient {
     this.#random = random;
   }
 
+  /** A server that was passed over may know a name that the next one denies, so a search that finds nothing is repeated and waits for it. */
+  async search<Found extends readonly unknown[]>(
+    config: ResolverConfig,
+    find: (config: QueryConfig) => Promise<Found>,
+  ): Promise<Found> {
+    const passes = this.#passes;
+    const found = await find(config);
+    return found.length > 0 || this.#passes === passes ? found : find({ ...config, isPatient: true });
+  }
+
   /** The records of a full name, or undefined if it does not exist. Rejects with the last error if no server can tell. */
   async query(
     name: string,
     type: RecordType,
-    config: ResolverConfig,
+    config: QueryConfig,
     signal?: AbortSignal,
   ): Promise<readonly DnsRecord[] | undefined> {
     let failure: unknown;
@@ -50,7 +65,7 @@ export class DnsClient {
   }
 
   async *#outcomes(
-    { servers, attempts, rotates }: ResolverConfig,
+    { servers, attempts, rotates, isPatient }: QueryConfig,
     ask: (server: DnsServer) => Promise<Outcome>,
   ): AsyncGenerator<Outcome> {
     const first = rotates ? this.#random.below(servers.length) : 0;
@@ -58,11 +73,13 @@ export class DnsClient {
       const passedOver: Promise<Outcome>[] = [];
       for (const server of [...servers.slice(first), ...servers.slice(0, first)]) {
         const asked = ask(server);
-        const outcome = await (this.#stateOf(server).isSilent
+        const outcome = await (!isPatient && this.#stateOf(server).isSilent
           ? within(this.#clock, silentWaitMs, asked)
           : asked);
-        if (outcome === undefined) passedOver.push(asked);
-        else yield outcome;
+        if (outcome === undefined) {
+          this.#passes++;
+          passedOver.push(asked);
+        } else yield outcome;
       }
       yield* passedOver;
     }

@@ -153,6 +153,13 @@ test('a silent server is passed over early, until it responds again', async (con
   assert.deepEqual(await find('up'), ['10.0.0.1']);
 });
 
+test('a name that only a passed-over server knows is found', async (context) => {
+  const { first, find } = await withFirstServer(context, () => undefined, 'timeout:2');
+  assert.deepEqual(await find('up'), ['10.0.0.7']);
+  first.zone = () => ({ ...found, delayMs: 600 });
+  assert.deepEqual(await find('internal.'), ['10.0.0.1']);
+});
+
 test('quick denials do not shorten the timeout, and concurrent lookups share their queries', async (context) => {
   const zone: Zone = ({ name }) =>
     name === 'far.test.' ? { ...found, delayMs: 1_500 } : { code: noSuchName };

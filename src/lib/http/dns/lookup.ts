@@ -98,6 +98,10 @@ class Names {
     if (source === 'system') return this.#fallback.addresses(host);
     const config = await this.#config();
     if (config === undefined) return this.#system(host);
+    return this.#client.search(config, (used) => this.#inDomains(host, used));
+  }
+
+  async #inDomains(host: string, config: ResolverConfig): Promise<LookupAddress[]> {
     const failures: unknown[] = [];
     for (const name of candidateNames(host, config)) {
       // RFC 7686 keeps onion names out of DNS.
