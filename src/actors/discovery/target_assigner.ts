@@ -9,7 +9,6 @@ import {
   beginShrinking,
   type Clock,
   errorText,
-  inSlices,
   type Logger,
   Pace,
   type Registry,
@@ -218,10 +217,13 @@ export class TargetAssigner {
         const { config, found } = job;
         const startMs = clock.monotonicMs();
         const placing = { config, shards: this.#owned.length, nextId: () => ++this.#lastId };
-        const changes = await inSlices(job.targets.update(found.groups, placing), pace);
+        // No await between the last step and #send: a shard table there would leave removed targets at their workers.
+        const steps = job.targets.update(found.groups, placing);
+        let step = steps.next();
+        for (; !step.done; step = steps.next()) if (pace.due) await pace.pause();
         if (this.#jobs.get(job.name) !== job) continue;
-        this.#send(job, changes, found.isComplete);
-        this.#count(job, changes, clock.monotonicMs() - startMs);
+        this.#send(job, step.value, found.isComplete);
+        this.#count(job, step.value, clock.monotonicMs() - startMs);
       }
     } finally {
       this.#isUpdating = false;
