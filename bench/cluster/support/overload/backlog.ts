@@ -19,12 +19,15 @@ function labelsOf(series: number): Labels {
   ]);
 }
 
-const encoded = (labels: Labels, timeMs: number, value: number): Uint8Array =>
+/** An encoded series ends with its value, a tag and its timestamp. */
+const [valueFromEnd, timeBytes] = [15, 6];
+
+const encoded = (labels: Labels, timeMs: number): Uint8Array =>
   encodeWriteRequest({
     series: [labels],
     refs: Uint32Array.of(0),
     timestamps: Float64Array.of(timeMs),
-    values: Float64Array.of(value),
+    values: Float64Array.of(1),
   });
 
 /** Writes Snappy elements that copy whatever equals the sample before. */
@@ -38,34 +41,41 @@ function compress(into: ByteWriter, sample: Uint8Array, before?: Uint8Array): vo
   }
 }
 
-/** One connection's series. Only the first is encoded for each timestamp; the others copy its time and value. */
+/** One connection's series. Only the first gets each time and value; the others copy them. */
 export class Backlog {
-  readonly #first: Labels;
-  readonly #others: Uint8Array;
+  /** One sample of each series, compressed. */
+  readonly #round: Uint8Array;
+  readonly #firstBytes: number;
+  readonly #sampleBytes: number;
   readonly #series: number;
   readonly #startMs: number;
   #step = 0;
 
   constructor(firstSeries: number, series: number, startMs: number) {
-    this.#first = labelsOf(firstSeries);
     this.#series = series;
     this.#startMs = startMs;
-    const others = new ByteWriter();
-    const samples = Array.from({ length: series }, (_, i) => encoded(labelsOf(firstSeries + i), startMs, 1));
-    for (let i = 1; i < series; i++) compress(others, samples[i] as Uint8Array, samples[i - 1]);
-    this.#others = others.bytes.slice(0, others.length);
+    const round = new ByteWriter();
+    const samples = Array.from({ length: series }, (_, i) => encoded(labelsOf(firstSeries + i), startMs));
+    const [first] = samples as [Uint8Array];
+    compress(round, first.subarray(0, -valueFromEnd));
+    compress(round, first.subarray(-valueFromEnd));
+    [this.#firstBytes, this.#sampleBytes] = [round.length, first.length];
+    for (let i = 1; i < series; i++) compress(round, samples[i] as Uint8Array, samples[i - 1]);
+    this.#round = round.bytes.slice(0, round.length);
   }
 
   /** `samples` is a multiple of the number of series. */
   next(samples: number): Uint8Array {
-    const parts: Uint8Array[] = [];
-    for (let done = 0; done < samples; done += this.#series) {
-      const sample = encoded(this.#first, this.#startMs + ++this.#step * stepMs, this.#step);
-      const first = new ByteWriter();
-      if (done === 0) first.varint(sample.length * samples);
-      compress(first, sample);
-      parts.push(first.bytes.subarray(0, first.length), this.#others);
+    const header = new ByteWriter();
+    header.varint(this.#sampleBytes * samples);
+    const body = Buffer.allocUnsafe(header.length + (this.#round.length * samples) / this.#series);
+    body.fill(this.#round, header.length).set(header.bytes.subarray(0, header.length));
+    for (let end = header.length + this.#firstBytes; end <= body.length; end += this.#round.length) {
+      body.writeDoubleLE(++this.#step, end - valueFromEnd);
+      let rest = this.#startMs + this.#step * stepMs;
+      for (let at = end - timeBytes; at < end; at++, rest = Math.floor(rest / 128))
+        body[at] = (rest % 128) + (rest < 128 ? 0 : 128);
     }
-    return Buffer.concat(parts);
+    return body;
   }
 }
