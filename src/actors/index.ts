@@ -46,8 +46,8 @@ export {
 } from './scrape/calls.ts';
 export { detourProblems, detoursCall } from './scrape/detour_report.ts';
 export { fetchKind } from './scrape/peer_fetches.ts';
-export type { ActiveTarget } from './scrape/scrape_manager.ts';
 export { startScraping } from './scrape/start_scraping.ts';
+export type { ActiveTarget } from './scrape/target_listing.ts';
 export type { LargeTarget } from './worker/large_targets.ts';
 export {
   configureCall,

@@ -13,6 +13,8 @@ import { discoveredLabels, type PlacedTarget } from './job_targets.ts';
 
 /** Encoding a page must not delay gossip or Raft. */
 const pageTargets = 250;
+/** A removal is only a number, and until it arrives its target competes with the others. */
+const pageRemovals = 2_000;
 
 interface Unsent {
   readonly added: Set<PlacedTarget>;
@@ -28,11 +30,11 @@ interface Deps {
   readonly onError: (error: unknown) => void;
 }
 
-function takePage<T>(from: Set<T>): T[] {
+function takePage<T>(from: Set<T>, countMax: number): T[] {
   const page: T[] = [];
   for (const item of from) {
     from.delete(item);
-    if (page.push(item) === pageTargets) break;
+    if (page.push(item) === countMax) break;
   }
   return page;
 }
@@ -111,8 +113,8 @@ export class WorkerFeed {
 
   /** Removals come last, so that a target whose discovered labels change is never without an entry. */
   #page(job: string, unsent: Unsent): TargetsUpdate {
-    const page = takePage(unsent.added);
-    const removed = unsent.added.size === 0 ? takePage(unsent.removed) : [];
+    const page = takePage(unsent.added, pageTargets);
+    const removed = unsent.added.size === 0 ? takePage(unsent.removed, pageRemovals) : [];
     // Jobs take turns, so that a huge one delays no other.
     this.#unsent.delete(job);
     if (unsent.added.size + unsent.removed.size > 0) this.#unsent.set(job, unsent);

@@ -19,10 +19,13 @@ export interface AssignedTarget {
 /** The memory of a small target once it has been scraped: its actor, caches, connection and series. */
 const targetBytes = 32 * 1024;
 
+/** While so many scrapes wait, and so many targets are still to be scraped once, further targets would only join the queue. */
+const backlogMax = 500;
+
 export class AssignedTargets {
   /** The running targets that have not been scraped yet, and so have not taken their memory. */
   unscraped = 0;
-  /** The targets that there is no memory for, by ID. */
+  /** The targets that there is no memory or time for, by ID. */
   readonly refused: Map<number, TargetsUpdate['added'][number]> = new Map();
   /** Not empty if the job has more targets than its `target_limit`: all of them then fail. */
   refusal = '';
@@ -65,8 +68,9 @@ export class AssignedTargets {
     return [...this.keys(), ...changed];
   }
 
-  /** Takes up to so many of the refused targets, as far as the memory allows. Returns their keys. */
+  /** Takes up to so many of the refused targets, as far as the memory and the backlog allow. Returns their keys. */
   admit(countMax: number): TargetKey[] {
+    if (Math.min(this.unscraped, this.#pool.admission.waiting()) > backlogMax) return [];
     const keys: (TargetKey | undefined)[] = [];
     for (const { id, labels, isLocal } of this.refused.values()) {
       const promisedBytes = (this.unscraped + keys.length) * targetBytes;

@@ -24,7 +24,8 @@ import type { HostedShards } from '../../storage/shards/index.ts';
 import { pageTakenCall } from '../worker/messages.ts';
 import { storedMetadata } from '../worker/stored_metadata.ts';
 import { detoursCall } from './detour_report.ts';
-import type { ActiveTarget, ScrapeManager } from './scrape_manager.ts';
+import type { ScrapeManager } from './scrape_manager.ts';
+import type { ActiveTarget } from './target_listing.ts';
 
 /** Targets may be many and each may have many families. */
 const targetEntriesMax = 1_000_000;

@@ -61,6 +61,7 @@ class World {
     },
   } as unknown as Staleness;
   readonly use = { limitBytes: 1e9, share: 0 };
+  readonly bodies = { size: 1e8, bodyBytesMax: 1e8 };
   readonly manager = new ScrapeManager(this.view, this.#hosted, this.router, {
     system: this.world.system,
     clock: this.scheduler.clock,
@@ -72,7 +73,7 @@ class World {
     control: {} as never,
     version: '0',
     clusterName: 'c',
-    scrapeMemory: { use: this.use, bodies: { size: 1e8, bodyBytesMax: 1e8 } },
+    scrapeMemory: { use: this.use, bodies: this.bodies },
     createClient: async () => this.#client(),
   });
   readonly startMs = this.scheduler.clock.nowMs();
@@ -383,11 +384,34 @@ test('targets that there is no memory for are named in the status, and start whe
   world.use.share = 0.95;
   await world.begin(...Array.from({ length: 100 }, (_, i) => `t:${i}`));
   world.manager.synced({ shards: [0], incompleteJobs: [] });
-  assert.equal(world.manager.activeTargets().length, 32);
+  const skipped = world.manager
+    .activeTargets()
+    .filter(({ lastError }) => /^scrape skipped/.test(`${lastError}`));
+  assert.deepEqual(
+    skipped.map(({ health }) => health),
+    Array(68).fill('unknown'),
+  );
   assert.match(String(problems()), /68 of the targets of job "j" cannot be scraped/);
   assert.equal(world.staleness.hasAllTargets('j', 0), false);
   world.use.share = 0.5;
   await world.run(2 * intervalMs);
   assert.equal(world.manager.activeTargets().filter(({ health }) => health === 'up').length, 100);
   assert.deepEqual([problems(), world.staleness.hasAllTargets('j', 0)], [[], true]);
+});
+
+test('a job that is far behind starts no further targets until it has caught up', async () => {
+  const world = new World();
+  world.bodies.size = 1;
+  world.isHanging = true;
+  await world.begin(...Array.from({ length: 600 }, (_, i) => `t:${i}`));
+  await world.run(intervalMs);
+  const added = [{ id: 1_000, labels: ['__address__', 'late:1'], isLocal: false }];
+  world.manager.update({ job: 'j', added, removed: [], refusal: '' });
+  const late = () => world.manager.activeTargets().find(({ scrapeUrl }) => scrapeUrl.includes('late'));
+  assert.match(`${late()?.['lastError']}`, /no memory or time for 1 of/);
+  world.bodies.size = 1e8;
+  world.isHanging = false;
+  world.respond();
+  await world.run(2 * intervalMs);
+  assert.equal(late()?.['health'], 'up');
 });

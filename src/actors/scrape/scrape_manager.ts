@@ -33,7 +33,7 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
-import { ColumnPool, formatDuration, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
+import { ColumnPool, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
 import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -51,6 +51,7 @@ import { ScrapePool } from './scrape_pool.ts';
 import { shedProblems } from './shed_problems.ts';
 import { storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
+import { type ActiveTarget, listTargets } from './target_listing.ts';
 import { TargetRoute } from './target_route.ts';
 import { openTargetWriter } from './target_writer.ts';
 
@@ -71,11 +72,8 @@ export interface ScrapeDeps extends FetchDeps {
   readonly createClient?: typeof createHttpClient;
 }
 
-/** Go's zero time, as Prometheus shows it. */
-const neverScraped = '0001-01-01T00:00:00Z';
-
-/** How often the targets that there was no memory for are tried again, and how many. */
-const readmission = { intervalMs: 1_000, targets: 500 };
+/** How often the targets that there was no room for are tried again, and how many. */
+const readmission = { intervalMs: 100, targets: 250 };
 
 /** Hash seeds are 32-bit. */
 const textSeedMax = 2 ** 32;
@@ -526,22 +524,8 @@ export class ScrapeManager {
       );
   }
 
-  /** This worker's targets in the shape of /api/v1/targets. */
   activeTargets(): ActiveTarget[] {
-    return [...this.#allRunning()].map(({ pool, target, status, refusal, route }) => ({
-      discoveredLabels: target.discoveredLabels.toRecord(),
-      labels: target.publicLabels.toRecord(),
-      scrapePool: pool.config.jobName,
-      scrapeUrl: target.url,
-      lastError: refusal === '' ? status.lastError : refusal,
-      lastScrape: status.lastScrapeMs === 0 ? neverScraped : new Date(status.lastScrapeMs).toISOString(),
-      lastScrapeDuration: status.lastDurationMs / 1000,
-      health: status.health,
-      scrapeInterval: formatDuration(target.intervalMs),
-      scrapeTimeout: formatDuration(target.timeoutMs),
-      node: this.#view.self,
-      ...(route?.detour && { fetchedBy: route.detour.peer, fetchReason: route.detour.reason }),
-    }));
+    return [...this.#jobs.values()].flatMap((job) => listTargets(job, this.#view.self));
   }
 
   detours(): DetourReport {
@@ -580,13 +564,4 @@ function sameConfig(a: ScrapeConfig, b: ScrapeConfig): boolean {
   const text = (config: ScrapeConfig): string =>
     JSON.stringify({ ...config, serviceDiscoveryConfigs: [], placementLabels: [] });
   return text(a) === text(b);
-}
-
-/** An entry of `/api/v1/targets`. */
-export interface ActiveTarget {
-  readonly [field: string]: unknown;
-  readonly scrapeUrl: string;
-  readonly node: string;
-  readonly scrapePool: string;
-  readonly labels: Readonly<Record<string, string>>;
 }

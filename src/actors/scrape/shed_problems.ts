@@ -16,7 +16,7 @@ export function shedProblems({ name, assigned: { refused }, running }: Job): Pro
     return count === 0 ? [] : [{ code: 'overloaded', severity, message }];
   };
   return [
-    ...problem('error', refused.size, 'cannot be scraped, because there is no memory for them'),
+    ...problem('error', refused.size, 'cannot be scraped, because there is no memory or time for them'),
     ...problem('warning', shed.length, `lost all or part of the last scrape (${shed[0]?.status.lastError})`),
   ];
 }

@@ -43,6 +43,8 @@ export interface JobAdmission {
   readonly job: string;
   /** Gives the memory for a body of that size once the scrape may be sent. Rejects with OverloadError or the signal's reason. */
   enter(bodyBytes: number, signal: AbortSignal): ScrapeTicket | Promise<ScrapeTicket>;
+  /** The number of its scrapes that are due, and have not been sent. */
+  waiting(): number;
   /** The memory for a scrape that its owner has admitted, and has this node fetch. */
   enterForPeer(): Ticket;
   /** Whether the job may keep so many more bytes. `promisedBytes` were granted earlier, and are not in use yet. */
@@ -84,6 +86,7 @@ export class ScrapeAdmission {
         const turn = this.#turns.tryEnter(work);
         return turn === undefined ? this.#turns.enter(work, waitMaxMs, signal).then(reserve) : reserve(turn);
       },
+      waiting: () => this.#turns.waitingOf(source) + this.#bodies.waitingOf(source),
       enterForPeer: () => this.#bodies.enterAtOnce({ source, cost: requestBytes }),
       mayGrow: (bytes, promisedBytes = 0) => {
         const [{ limitBytes, share }, atMs] = [this.#use, this.#clock.monotonicMs()];

@@ -217,7 +217,8 @@ export class Staleness {
     this.#running.delete(id);
     if (!isLocal && !this.#lists.owns(shard)) return;
     // A writer that has not run yet does not know its series.
-    const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id) ?? '') : undefined;
+    const text = instance.lastMs === undefined ? this.#lists.get(shard, id) : undefined;
+    const listed = text === undefined ? undefined : decodeWriter(text);
     if (listed?.kind === 'target') this.onVanished(listed);
     const writer = listed ?? describe();
     // No node has scraped it. Discovery may withdraw thousands of such targets at once.

@@ -109,6 +109,10 @@ export class Entrance {
     return this.#waiting.used;
   }
 
+  waitingOf(source: string): number {
+    return this.#waiting.sizeOf(source);
+  }
+
   /** The cost of the work inside. */
   get used(): number {
     return this.#used.main + this.#used.reserve;
