@@ -1,9 +1,11 @@
 /** Too much work of each kind, beside small targets, writes, queries and incidents that must not suffer. See bench/README.md. */
+
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
+import { query } from '../../test/harness/api.ts';
 import type { TestNode } from '../../test/harness/node.ts';
 import type { Figure } from '../figure.ts';
 import { chartOf, type Point } from './support/overload/chart.ts';
@@ -41,8 +43,8 @@ const out = setting('OUT');
 const recoveryMs = 15_000;
 /** A scrape, an evaluation and `group_wait`, and the delay that is allowed. */
 const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
-/** These report a refusal for some minutes after it. */
-const pastRefusal = /^(pool_full|series_refused):/;
+/** These say what the load's own job has lost, which stays true. */
+const pastLoss = /^(series_refused:|gap_recorded: .* were not scraped)/;
 const disruption = /Removed a lagging replica|demot|worker crashed/i;
 
 export default async function* overload(): AsyncGenerator<Figure> {
@@ -101,7 +103,19 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
     yield* requestFigures(await requests);
     yield* pageFigures(outside, await incident);
-    if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status);
+    if (size === 0) return;
+    yield* statusFigures(nodes, disruptedBefore, await status);
+    yield {
+      figure: 'warnings for the small targets afterwards',
+      value:
+        (
+          await query(urls[0] ?? '', 'count_over_time(up{job="targets"}[10m])').catch(() => ({
+            warnings: ['no response'],
+          }))
+        ).warnings?.length ?? 0,
+      unit: '',
+      max: 0,
+    };
   } finally {
     for (const server of out === undefined ? [] : programs.servers)
       writeFileSync(join(out ?? '', `${row}-${size}-${server.name}.log`), server.logLines().join('\n'));
@@ -161,7 +175,7 @@ async function* statusFigures(
   disruptedBefore: number,
   during: readonly string[],
 ): AsyncGenerator<Figure> {
-  const after = (await problems(nodes)).filter((problem) => !pastRefusal.test(problem));
+  const after = (await problems(nodes)).filter((problem) => !pastLoss.test(problem));
   yield {
     figure: 'elections, demotions, evictions',
     value: (await disruptions(nodes)) - disruptedBefore,

@@ -8,6 +8,7 @@ import { type Problem, Problems } from './problems.ts';
 const poolTexts = {
   requests: 'concurrent requests (--web.max-connections)',
   request_bodies: 'bytes of request bodies in flight',
+  responses: 'bytes of unread responses',
   query_queue: 'queued queries (50 times --query.max-concurrency)',
   remote_read_queue: 'queued remote reads',
   silences: 'silences (--silences.max-silences, or their total size)',
@@ -25,7 +26,15 @@ const poolTexts = {
 export type PoolName = keyof typeof poolTexts;
 export type OnRefusal = (pool: PoolName, consumer: string) => void;
 
-const listedMs = 5 * 60_000;
+/** These fill only under load, and their refusals are listed only as long as that lasts. */
+const loadPools: readonly PoolName[] = [
+  'requests',
+  'request_bodies',
+  'query_queue',
+  'remote_read_queue',
+  'push_queue',
+];
+const listedMs = (pool: PoolName): number => (loadPools.includes(pool) ? 10_000 : 5 * 60_000);
 const listedMax = 20;
 
 interface Deps {
@@ -64,7 +73,7 @@ function newReporter({ registry, clock, log }: Deps): OnRefusal {
       consumer === '' ? 'A source without a user or tenant' : JSON.stringify(consumer.slice(0, 200));
     const message = `${who} was refused at the limit of ${poolTexts[pool]}`;
     if (!isRecent(message)) log.warn({ pool, user: consumer }, message);
-    untilMs.set(message, clock.monotonicMs() + listedMs);
+    untilMs.set(message, clock.monotonicMs() + listedMs(pool));
     listed.set(message, pool);
     for (const evicted of listed.evictTo(listedMax)) untilMs.delete(evicted);
   };

@@ -219,7 +219,7 @@ export const problemKinds = {
   pool_full: {
     title: 'Shared limit reached',
     remedy:
-      'Reduce the use of the user or tenant that the message names, or raise the limit. This warning ends five minutes after the last refusal.',
+      'Reduce the use of the user or tenant that the message names, or raise the limit. This warning ends at most five minutes after the last refusal.',
   },
   clock_offset: {
     title: 'Wrong clock',

@@ -21,6 +21,7 @@ import {
   Gate,
   Gauge,
   type OnRefusal,
+  OverloadError,
   type Registry,
   snappySize,
   u32At,
@@ -312,12 +313,19 @@ function movable({ buffer, byteLength }: Uint8Array): ArrayBuffer[] {
 }
 
 /** Nothing was acknowledged if no worker responds, so the sender must retry. */
-async function unlessUnavailable(write: () => Promise<RemoteWriteOutcome>): Promise<RemoteWriteOutcome> {
+async function unlessUnavailable(
+  write: () => Promise<RemoteWriteOutcome>,
+): Promise<RemoteWriteOutcome & WriteResponse> {
   try {
     return await write();
   } catch (error) {
     if (!(error instanceof CodedError)) throw error;
-    return { status: 503, message: errorText(error), ...nothingWritten };
+    return {
+      status: 503,
+      message: errorText(error),
+      ...nothingWritten,
+      ...(error instanceof OverloadError && { isOverloaded: true }),
+    };
   }
 }
 

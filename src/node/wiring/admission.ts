@@ -39,6 +39,7 @@ export function createEntrances(
   return {
     bodyBytesMax: memory.bodyBytesMax,
     uploads: new Entrance({ clock, capacity: memory, observer: overloadReporter('uploads', deps) }),
+    responses: new Entrance({ clock, capacity: memory }),
     alerts: timed('alerts', 500, mebibyte),
     pushes: timed('pushes', 300, mebibyte),
     writes: timed('writes', 300, 4 * mebibyte * workers),

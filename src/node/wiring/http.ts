@@ -135,7 +135,7 @@ export class HttpServer {
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
       controlAccess(app, this.#control);
       limitRequests(app, flags.webMaxConnections, refusalReporter(this.#node));
-      admitRequests(app, this.#node.entrances);
+      admitRequests(app, this.#node.entrances, this.#node.clock);
       return mount(app);
     };
     this.#listeners.push(await listen(address, mountGuarded, options));

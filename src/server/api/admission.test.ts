@@ -7,7 +7,11 @@ import { Entrance } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { needs } from './access.ts';
-import { admissionWaitMs, admitRequests, queuedAs } from './admission.ts';
+import { admissionWaitMs, admitRequests, queuedAs, unreadMsMax } from './admission.ts';
+import { sendParts } from './compression.ts';
+
+/** More than the sockets' buffers take. */
+const responseBytes = 48 * 2 ** 20;
 
 async function serve(context: TestContext, work: Promise<void> = Promise.resolve()) {
   const app = fastify({ forceCloseConnections: true });
@@ -15,14 +19,21 @@ async function serve(context: TestContext, work: Promise<void> = Promise.resolve
   const clock = new VirtualClock();
   const uploads = new Entrance({ clock, capacity: { size: 100 } });
   const pushes = new Entrance({ clock, capacity: { size: 5_000 } });
-  admitRequests(app, {
-    uploads,
-    pushes,
-    alerts: pushes,
-    transfers: pushes,
-    federations: pushes,
-    bodyBytesMax: 80,
-  });
+  const responses = new Entrance({ clock, capacity: { size: responseBytes } });
+  admitRequests(
+    app,
+    {
+      uploads,
+      pushes,
+      alerts: pushes,
+      transfers: pushes,
+      federations: pushes,
+      responses,
+      bodyBytesMax: 80,
+    },
+    clock,
+  );
+  app.get('/large', needs.viewer, (_request, reply) => sendParts(reply, [new Uint8Array(responseBytes)]));
   const handled: unknown[] = [];
   app.post(
     '/',
@@ -43,7 +54,7 @@ async function serve(context: TestContext, work: Promise<void> = Promise.resolve
   };
   const post = (length: number) => finish(begin('x'.repeat(length), length));
   const charged = (bytes: number) => until(`${bytes} bytes are charged`, () => uploads.used === bytes);
-  return { clock, uploads, pushes, handled, begin, finish, post, charged };
+  return { url, responses, clock, uploads, pushes, handled, begin, finish, post, charged };
 }
 
 test('a slow upload holds its bytes but no turn, and bodies that do not fit wait, and then get 503', async (context) => {
@@ -90,4 +101,23 @@ test('chunked bodies are charged for the bytes received', async (context) => {
   assert.equal(await finish(begin('x'.repeat(81))), '413');
   await charged(0);
   assert.deepEqual(handled, Array(20).fill('four'));
+});
+
+test('a client that reads nothing loses its response only if there is no room for it', async (context) => {
+  const { url, clock, responses } = await serve(context);
+  const open = async () =>
+    (await once(request(`${url}/large`).end(), 'response'))[0].on('error', () => undefined);
+  const read = async (response: AsyncIterable<Buffer>, onThird = () => {}) => {
+    let bytes = 0;
+    for await (const { length } of response) {
+      bytes += length;
+      if (bytes % (responseBytes / 3) < length) onThird();
+    }
+    return bytes;
+  };
+  const [fitting, stalled, slow] = [await open(), await open(), await open()];
+  assert.equal(await read(slow, () => clock.advance(unreadMsMax)), responseBytes);
+  await assert.rejects(read(stalled), { code: 'ECONNRESET' });
+  assert.equal(await read(fitting), responseBytes);
+  await until('the memory is free', () => responses.used === 0);
 });

@@ -2,12 +2,14 @@
  * A request waits for the memory of its body before that is read, and for its turn only afterwards, so that a slow upload
  * delays no other. One that cannot start in time gets 503, which senders retry.
  */
+
 import { type Readable, Transform } from 'node:stream';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { type Entrance, OverloadError, type Ticket } from '../../lib/base/index.ts';
+import { type Clock, type Entrance, OverloadError, repeat, type Ticket } from '../../lib/base/index.ts';
 import type { RouteAccess } from './access.ts';
 import { plainError } from './refusals.ts';
-import { consumerOf, retryAfterSeconds, whenOver } from './request_pool.ts';
+import { consumerOf, whenOver } from './request_pool.ts';
+import { spreadRetries, withRetryTime } from './retry_times.ts';
 
 /** Writes and queries wait in their backends, which know their cost. */
 type Queue = 'pushes' | 'alerts' | 'transfers' | 'federations';
@@ -16,11 +18,17 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     queue?: Queue;
   }
+  interface FastifyInstance {
+    /** Call before a large response is sent. */
+    holdResponse?: (reply: FastifyReply, bytes: number) => void;
+  }
 }
 
 export interface RequestEntrances extends Readonly<Record<Queue, Entrance>> {
   /** In bytes of memory. */
   readonly uploads: Entrance;
+  /** The bytes of unsent responses. They are apart from the uploads, so that slow readers delay no write. */
+  readonly responses: Entrance;
   /** A larger body can never fit. */
   readonly bodyBytesMax: number;
 }
@@ -29,6 +37,9 @@ export interface RequestEntrances extends Readonly<Record<Queue, Entrance>> {
 export const admissionWaitMs = 8_000;
 /** Any request costs about as much as so many bytes of its body. */
 export const requestCost = 4_096;
+
+/** How long a client may read nothing of a response for which there is no room. */
+export const unreadMsMax = 5_000;
 
 export const tooLargeText = (bytesMax: number): string =>
   `the request exceeds ${bytesMax} bytes, a quarter of the node's memory limit; send smaller requests, or raise --memory.limit`;
@@ -42,7 +53,7 @@ export function queuedAs(
 }
 
 function refuse(reply: FastifyReply): void {
-  plainError(reply.header('retry-after', retryAfterSeconds), 503, new OverloadError('late').message);
+  plainError(withRetryTime(reply), 503, new OverloadError('late').message);
 }
 
 /** Calls `admitted` unless the request is refused or its client has gone. It leaves when its response has ended. */
@@ -69,9 +80,32 @@ function enter(
   }
 }
 
+function whenUnread(reply: FastifyReply, clock: Clock, giveUp: () => void): void {
+  let hasRead = false;
+  reply.raw.on('drain', () => {
+    hasRead = true;
+  });
+  const watch = repeat(clock, unreadMsMax, () => {
+    if (!hasRead) giveUp();
+    hasRead = false;
+  });
+  whenOver(reply, () => watch.cancel());
+}
+
 /** Call after access control and before any route is added. */
-export function admitRequests(app: FastifyInstance, entrances: RequestEntrances): void {
-  const { uploads, bodyBytesMax } = entrances;
+export function admitRequests(app: FastifyInstance, entrances: RequestEntrances, clock: Clock): void {
+  const { uploads, responses, bodyBytesMax } = entrances;
+  spreadRetries(app, clock);
+  app.decorate('holdResponse', (reply: FastifyReply, cost: number): void => {
+    const source = consumerOf(reply.request);
+    const ticket = responses.tryEnter({ source, cost });
+    if (ticket !== undefined) whenOver(reply, ticket.leave);
+    else
+      whenUnread(reply, clock, () => {
+        app.onPoolRefusal?.('responses', source);
+        reply.raw.destroy();
+      });
+  });
   const refuseBody = (reply: FastifyReply, bytes = 0): void => {
     if (bytes > bodyBytesMax) plainError(reply, 413, tooLargeText(bodyBytesMax));
     else {

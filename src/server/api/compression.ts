@@ -63,6 +63,7 @@ export async function sendParts(reply: FastifyReply, parts: readonly Uint8Array[
     const body = Buffer.concat(parts);
     return reply.send(encoding === undefined ? body : await encoding.whole(body));
   }
+  reply.server.holdResponse?.(reply, length);
   // zlib's threads may still read an unfinished response, so that is left to the garbage collector.
   reply.raw.once('finish', () => parts.forEach(detach));
   const pieces = Readable.from(piecesOf(parts), { objectMode: false });

@@ -5,6 +5,8 @@ export interface WriteResponse {
   /** 204: all stored. 400: some samples refused permanently. 503: retry later. */
   readonly status: 204 | 400 | 503;
   readonly message?: string;
+  /** The cause of the 503 is the load. */
+  readonly isOverloaded?: true;
   readonly samplesWritten: number;
   readonly histogramsWritten: number;
   readonly exemplarsWritten: number;

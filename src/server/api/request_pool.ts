@@ -1,17 +1,17 @@
 /** Limits a listener's connections that have a request in progress. Probes are always served. */
+
 import type { Http2ServerRequest } from 'node:http2';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { FairPool, type OnRefusal } from '../../lib/base/index.ts';
 import { permitOf } from './access.ts';
 import { plainError } from './refusals.ts';
+import { sizeOf, withRetryTime } from './retry_times.ts';
 
 declare module 'fastify' {
   interface FastifyInstance {
     onPoolRefusal?: OnRefusal;
   }
 }
-
-export const retryAfterSeconds = 2;
 
 const probe = /\/-\/(healthy|ready|in-sync)$/;
 
@@ -44,9 +44,6 @@ export function whenOver({ raw, request }: FastifyReply, release: () => void): v
 const kindOf = (url: string, role = ''): string =>
   /\/(metrics|cluster|status\/usage)$/.test(url) && role === 'viewer' ? 'status' : role;
 
-/** Requests with larger bodies have a share of their own, so that a backlog blocks no small writes from its address. */
-const smallBodyBytesMax = 8_192;
-
 const connectionOf = ({ raw }: FastifyRequest): object =>
   (raw as unknown as Partial<Http2ServerRequest>).stream?.session ?? raw.socket;
 
@@ -62,8 +59,10 @@ export function limitRequests(app: FastifyInstance, limit: number, onRefusal: On
     const [consumer, role] = [consumerOf(request), config.access?.role];
     const connection = connectionOf(request);
     const requests = inProgress.get(connection) ?? new Set();
-    const isLarge = Number(request.headers['content-length']) > smallBodyBytesMax;
-    if (requests.size > 0 || pool.take(limits, connection, `${kindOf(url, role)} ${isLarge} ${consumer}`)) {
+    if (
+      requests.size > 0 ||
+      pool.take(limits, connection, `${kindOf(url, role)} ${sizeOf(request)} ${consumer}`)
+    ) {
       inProgress.set(connection, requests.add(request));
       whenOver(reply, () => {
         requests.delete(request);
@@ -72,10 +71,9 @@ export function limitRequests(app: FastifyInstance, limit: number, onRefusal: On
       return done();
     }
     onRefusal('requests', consumer);
-    reply.header('retry-after', retryAfterSeconds);
     // Prometheus drops its samples at a 429, and retries a 503.
     plainError(
-      reply,
+      withRetryTime(reply),
       role === 'writer' ? 503 : 429,
       `too many concurrent requests from ${consumer} (--web.max-connections is ${limit}), try again later`,
     );

@@ -4,8 +4,9 @@ import type { FastifyInstance, FastifyReply, RouteHandlerMethod } from 'fastify'
 import { needs, permitOf } from '../access.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend, WriteProtocol, WriteResponse } from '../remote_backend.ts';
-import { consumerOf, retryAfterSeconds } from '../request_pool.ts';
+import { consumerOf } from '../request_pool.ts';
 import { clientSignal } from '../respond.ts';
+import { retryAfterSeconds, withRetryTime } from '../retry_times.ts';
 
 /** Bytes of a request, compressed. */
 const bodyBytesMax = 32 * 1024 * 1024;
@@ -110,10 +111,11 @@ function noteWritten(reply: FastifyReply, written: Omit<WriteResponse, 'status' 
 /** `okStatus` is the protocol's status when everything is stored. */
 export function sendWriteResponse(
   reply: FastifyReply,
-  { status, message }: WriteResponse,
+  { status, message, isOverloaded }: WriteResponse,
   okStatus: 200 | 204,
 ): FastifyReply {
-  if (status === 503) reply.header('retry-after', String(retryAfterSeconds));
+  if (isOverloaded) withRetryTime(reply);
+  else if (status === 503) reply.header('retry-after', String(retryAfterSeconds));
   if (message !== undefined) return plainError(reply, status, message);
   return reply.code(status === 204 ? okStatus : status).send();
 }

@@ -9,7 +9,7 @@ import { sendParts } from '../compression.ts';
 import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { plainError, plainRefusal, refuseOtherMethods } from '../refusals.ts';
-import { retryAfterSeconds } from '../request_pool.ts';
+import { retryAfterSeconds } from '../retry_times.ts';
 
 /** A refusal is an error with a `statusCode`. A `path` is the part after `/metrics/`. */
 interface PushgatewayBackend {
