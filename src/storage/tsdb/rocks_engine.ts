@@ -3,7 +3,7 @@
  * platform, and whoever stays with LevelDB should not pay for it. Writes and point reads run on the calling thread.
  */
 
-import { mkdir } from 'node:fs/promises';
+import { mkdir, readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../lib/base/index.ts';
 import {
@@ -53,8 +53,23 @@ export interface RocksBinding {
   readonly RocksLevel: new (path: string, options: RocksOptions) => RocksDatabase;
 }
 
-/** Throws StoreError (`store_open`) when the binding is not installed or has no binary for this platform. */
+/** Without these instructions, the binary for x64 ends the process with SIGILL. `cpuInfo` is the text of /proc/cpuinfo. */
+export function assertRocksCpu(cpuInfo: string): void {
+  const flags = /^flags\s*:(.*)/m.exec(cpuInfo)?.[1]?.split(' ');
+  const missing = ['AVX2', 'BMI2'].filter((name) => flags?.includes(name.toLowerCase()) === false);
+  if (missing.length === 0) return;
+  throw new StoreError(
+    storeErrorCodes.open,
+    `RocksDB cannot be used here: the CPU lacks ${missing.join(' and ')}. Use --storage.engine=level for a new data directory, or give the virtual machine a newer CPU type`,
+  );
+}
+
+let ownCpuInfo: Promise<string> | undefined;
+
+/** Throws StoreError (`store_open`) when the binding is not installed or has no binary for this platform or CPU. */
 export async function loadRocksBinding(): Promise<RocksBinding> {
+  ownCpuInfo ??= readFile('/proc/cpuinfo', 'utf8').catch(() => '');
+  assertRocksCpu(await ownCpuInfo);
   try {
     return await import('@nxtedition/rocksdb');
   } catch (cause) {
