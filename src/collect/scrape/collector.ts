@@ -12,6 +12,7 @@ import {
   setStaleNaN,
   type TextCache,
   type WriteBatch,
+  withStartZeros,
 } from '../../lib/model/index.ts';
 import type { ScrapeBatches } from './batches.ts';
 import type { ScrapeConfig } from './config_types.ts';
@@ -385,6 +386,6 @@ export class ScrapeCollector implements ExpositionSink {
   }
 
   batch(): WriteBatch {
-    return this.#batches.finish(this.#exemplars);
+    return withStartZeros(this.#batches.finish(this.#exemplars), this.#zeros);
   }
 }

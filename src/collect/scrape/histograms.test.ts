@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
-import { CounterResetHint, Labels } from '../../lib/model/index.ts';
+import { CounterResetHint, isStartZero, Labels } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { withScrapeFeatures } from './features.ts';
 import { schemaOfFactor } from './histogram_limits.ts';
@@ -174,6 +174,7 @@ test('a counter that started after its last sample gets a zero at its start time
     `${nativeText} @1000`,
   ]);
   assert.deepEqual([first.zeros, first.exposedSamples], [[0, 2], 4]);
+  assert.ok(isStartZero(Number(first.batch.timestamps[2]), first.batch.startTimes?.[2]));
   assert.equal(samples(await loop.scrape(2000)).length, 2, 'the same start');
   assert.deepEqual(samples(await loop.scrape(3000)).slice(0, 2), ['c_total 0 @2500', 'c_total 1 @3000']);
   assert.equal(samples(await loop.scrape(4000)).length, 2, 'a start in the future');

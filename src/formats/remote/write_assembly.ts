@@ -21,6 +21,7 @@ import {
   type PieceEnd,
   RosterBuilder,
   type WriteBatch,
+  withStartZeros,
 } from '../../lib/model/index.ts';
 import { Collisions } from './collisions.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
@@ -185,7 +186,7 @@ export class WriteAssembly {
     const roster = memory.roster.finish();
     memory.remember(roster);
     this.#lastSeriesCount = roster.ids.length;
-    const batch: WriteBatch = {
+    const unmarked: WriteBatch = {
       series: roster.series,
       storeRefs: roster.storeRefs,
       ...this.columns.finish(),
@@ -193,6 +194,7 @@ export class WriteAssembly {
       ...(this.#exemplars.length === 0 ? {} : { exemplars: this.#exemplars }),
       ...(this.#metadata.length === 0 ? {} : { metadata: this.#metadata }),
     };
+    const batch = withStartZeros(unmarked, this.#zeroSamplesAt);
     this.#origins.set(batch, { memory, roster });
     if (batch.refs.length > 0) memory.known.endRequest(batch.timestamps[0] as number);
     return {

@@ -4,10 +4,12 @@ export { type BatchRoster, noteStoreRefs, RosterBuilder, type RosterOwner } from
 export { type ColumnMemory, ColumnPool } from './batch/column_pool.ts';
 export {
   deltaStartTime,
+  isStartZero,
   notePrefix,
   uncachedStoreRef,
   type WriteBatch,
   WriteBatchBuilder,
+  withStartZeros,
 } from './batch/write_batch.ts';
 export {
   decodeWriteBatch,

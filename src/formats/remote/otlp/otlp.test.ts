@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
-import { deltaStartTime, isStaleNaN, type WriteBatch } from '../../../lib/model/index.ts';
+import { deltaStartTime, isStaleNaN, isStartZero, type WriteBatch } from '../../../lib/model/index.ts';
 import { RemoteRequestError } from '../errors.ts';
 import { readOtlpBody } from './body.ts';
 import { checkOtlpProtobuf } from './check_protobuf.ts';
@@ -431,6 +431,8 @@ test('where it is wanted, cumulative points get a zero at a recent start time', 
   const { batch, zeroSamplesAt } = translate(given, { deltas: 'totals', zeroSamples: true });
   assert.deepEqual(rowsOf(batch), [...plain, 'c 0 1699999990000', 'e {count:0, sum:0} 1699999990000'].sort());
   assert.deepEqual(zeroSamplesAt, [0, 2]);
+  const isMarked = (at: number) => isStartZero(Number(batch.timestamps[at]), batch.startTimes?.[at]);
+  assert.deepEqual([...batch.refs.keys()].filter(isMarked), [0, 2]);
 });
 
 test('where it is wanted, type and unit become labels, except of target_info', () => {

@@ -14,6 +14,21 @@ import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
  */
 export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 
+/**
+ * Whether a sample is a zero that was added at a counter's start time. The shard's owner stores it only if it is in order. Its
+ * mark is a start time just after the sample, which rates ignore if an owner of 0.6.0 stores it.
+ */
+export const isStartZero = (timeMs: number, startMs: number | undefined): boolean =>
+  startMs === timeMs + 1 && startMs !== 0;
+
+/** Marks the samples at `zerosAt` for `isStartZero`, in the batch's own `startTimes` if it has them. */
+export function withStartZeros(batch: WriteBatch, zerosAt: readonly number[]): WriteBatch {
+  if (zerosAt.length === 0) return batch;
+  const { timestamps, startTimes = new Float64Array(timestamps.length) } = batch;
+  for (const at of zerosAt) startTimes[at] = (timestamps[at] as number) + 1;
+  return { ...batch, startTimes };
+}
+
 /** Metadata under a name with this prefix is a shard's internal state, such as a remote write position. */
 export const notePrefix = '\0';
 

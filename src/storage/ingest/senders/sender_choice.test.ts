@@ -228,3 +228,12 @@ test('property: a reset near a switch is stored once, whichever clock is ahead',
     { seed: 48, numRuns: 500 },
   );
 });
+
+test('a zero at a start time is not stored behind newer samples', () => {
+  const choice = new SenderChoice(false, () => ({ sender: '' }));
+  const zero = (seconds: number): Sample => ({ ...sample(seconds, 0), startMs: seconds * 1000 + 1 });
+  const stored: number[] = [];
+  for (const one of [zero(5), sample(20, 1), zero(5), zero(10), sample(35, 2)])
+    choice.offer('a', one, (_, { timeMs }) => stored.push(timeMs / 1000));
+  assert.deepEqual(stored, [5, 20, 35]);
+});

@@ -3,6 +3,7 @@
  * alone, so it does not matter when or in which order requests arrive. docs/design/ingestion.md gives the rules.
  */
 import { assert } from '../../../lib/base/index.ts';
+import { isStartZero } from '../../../lib/model/index.ts';
 import { gapIntervals, isCovered, silenceMsMax, skewMsMax } from './coverage.ts';
 import { levelOf, newSample, type Sample } from './sample.ts';
 
@@ -272,6 +273,7 @@ export class SenderChoice {
   }
 
   #offerLate(feed: Feed, sample: Sample, store: Store): void {
+    if (isStartZero(sample.timeMs, sample.startMs)) return;
     const isInRun = sample.timeMs >= this.#runFromMs && this.#runStepMs <= gapIntervals * this.#intervalMs;
     store(!isInRun || this.#wasInUse(feed, sample) ? 'late' : 'copy', sample, feed.sender);
   }

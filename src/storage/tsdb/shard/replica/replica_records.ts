@@ -3,7 +3,13 @@
  * them. All are encoded in the caller's writer.
  */
 import type { ByteWriter } from '../../../../lib/base/index.ts';
-import { isStaleAt, type Labels, PackedHistograms, type WriteBatch } from '../../../../lib/model/index.ts';
+import {
+  isStaleAt,
+  isStartZero,
+  type Labels,
+  PackedHistograms,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
 import type { LooseSamples } from '../../memory/head_snapshot.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
@@ -35,6 +41,8 @@ export function repeatedRecord(
   let [count, series, ref, id] = [0, -1, -1, 0];
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
+    // Such a zero counts as a duplicate even if it was never stored.
+    if (isStartZero(timestamps[i] as number, batch.startTimes?.[i])) continue;
     // Handoff batches are grouped by series, so look up each series only once.
     if (refs[i] !== series) {
       series = refs[i] as number;

@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../../lib/base/index.ts';
-import { Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import {
+  Labels,
+  Matcher,
+  MatchType,
+  WriteBatchBuilder,
+  withStartZeros,
+} from '../../../../lib/model/index.ts';
 import { storeOptions } from '../../testing/fixtures.ts';
 import { histogramSeries } from '../../testing/histogram_series.ts';
 import { MemoryDisk } from '../../testing/memory_engine.ts';
@@ -14,10 +20,10 @@ import { openStoreDirectory } from '../store/store_directory.ts';
 const options = { epoch: 1, nowMs: 1_000_000, isRepeated: true };
 const histograms = histogramSeries(1, 3);
 
-async function open(disk = new MemoryDisk()) {
+async function open(disk = new MemoryDisk(), outOfOrderWindowMs = 0) {
   const store = await openStoreDirectory(
     '',
-    storeOptions({ openEngine: disk.openEngine, exemplarsMax: 1000 }),
+    storeOptions({ openEngine: disk.openEngine, exemplarsMax: 1000, outOfOrderWindowMs }),
   );
   return { shard: await store.openShard(0), [Symbol.asyncDispose]: () => store.close() };
 }
@@ -74,5 +80,42 @@ test('batches in one record have their own outcomes, and reach the head, a repla
     await using restarted = await open(disk.copy());
     for (const { shard } of [owner, follower, restarted])
       assert.deepEqual(await contentOf(shard), await contentOf(model.shard), `seed ${seed}`);
+  }
+});
+
+test('a zero at a start time is stored only in order, and is never a refusal', async () => {
+  const labels = Labels.fromRecord({ __name__: 'c' });
+  for (const [windowMs, isLate] of [
+    [0, false],
+    [600_000, false],
+    [0, true],
+  ] as const) {
+    await using owner = await open(undefined, windowMs);
+    await using follower = await open();
+    const stream = new ReplicaBatches();
+    owner.shard.setReplicator(async (record) => {
+      await follower.shard.append(stream.batchOf(record).batch, { ...options, isReplica: true });
+    });
+    // The first start, its repetition, one behind a sample, one at a sample, and a restart.
+    for (const [startMs, timeMs] of [
+      [5, 10],
+      [5, 20],
+      [15, 30],
+      [30, 40],
+      [45, 50],
+    ] as const) {
+      const builder = new WriteBatchBuilder();
+      builder.add(labels, startMs, 0);
+      builder.add(labels, timeMs, 1);
+      const terms = { ...options, isRepeated: false, bypassOutOfOrder: isLate, isLate };
+      const outcome = await owner.shard.append(withStartZeros(builder.finish(), [0]), terms);
+      assert.deepEqual([outcome.appended + outcome.duplicates, outcome.firstError], [2, undefined]);
+    }
+    await using model = await open();
+    const expected = new WriteBatchBuilder();
+    for (const timeMs of [5, 10, 20, 30, 40, 45, 50]) expected.add(labels, timeMs, Number(timeMs % 10 === 0));
+    await model.shard.append(expected.finish(), options);
+    for (const { shard } of [owner, follower])
+      assert.deepEqual(await contentOf(shard), await contentOf(model.shard));
   }
 });

@@ -9,6 +9,7 @@ import {
   type BatchMetadata,
   deltaStartTime,
   isStaleAt,
+  isStartZero,
   type Labels,
   PackedHistograms,
   type WriteBatch,
@@ -85,6 +86,8 @@ const unbounded: Bounds = {
   lateMs: Number.NEGATIVE_INFINITY,
   flushedEarlyMs: Number.POSITIVE_INFINITY,
 };
+
+const inOrderOnly: Bounds = { ...unbounded, lateMs: Number.POSITIVE_INFINITY };
 
 const verdictOf: readonly SampleVerdict[] = (() => {
   const table: SampleVerdict[] = [];
@@ -176,7 +179,10 @@ export class Admission {
         i = next;
       }
       if (i === count) break;
-      let verdict = this.#judge(place, batch, refs, i, rules, bounds);
+      let verdict =
+        rules.checksNewSeries && isStartZero(batch.timestamps[i] as number, batch.startTimes?.[i])
+          ? this.#judgeStartZero(place, batch, refs, i, rules, bounds)
+          : this.#judge(place, batch, refs, i, rules, bounds);
       if (verdict === SampleVerdict.ok) {
         this.#keep(place, batch, refs, i);
         outcome.appended++;
@@ -356,6 +362,22 @@ export class Admission {
     return verdictOf[verdict] as SampleVerdict;
   }
 
+  /** Senders repeat a start time, so a zero that is not in order is no error. Behind newer samples it would be a false reset. */
+  #judgeStartZero(
+    place: AdmitPlace,
+    batch: WriteBatch,
+    refs: Int32Array,
+    i: number,
+    rules: AdmitRules,
+    bounds: Bounds,
+  ): SampleVerdict {
+    const strict = rules.merge ? { ...rules, merge: false } : rules;
+    const isStored =
+      (batch.timestamps[i] as number) >= bounds.minValidMs &&
+      this.#judge(place, batch, refs, i, strict, inOrderOnly) === SampleVerdict.ok;
+    return isStored ? SampleVerdict.ok : SampleVerdict.duplicate;
+  }
+
   #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, rules: AdmitRules): SampleVerdict {
     const { isRuleResult, merge } = rules;
     const { freeSlots } = this.#head.churn;
@@ -414,7 +436,8 @@ export class Admission {
     this.#words[at * 2 + 1] = this.#batchWords[i * 2 + 1] as number;
     if (timeMs > this.#newestMs) this.#newestMs = timeMs;
     if (batch.histograms !== undefined) this.#picks.push(i);
-    const startMs = batch.startTimes?.[i] ?? 0;
+    const givenMs = batch.startTimes?.[i] ?? 0;
+    const startMs = isStartZero(timeMs, givenMs) ? 0 : givenMs;
     if (batch.startTimes !== undefined) this.#startTimes[at] = startMs;
     this.#head.setStartTime(ref, timeMs, startMs);
   }
