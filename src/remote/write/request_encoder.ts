@@ -168,8 +168,7 @@ export class RequestEncoder {
     const startMs = chunk.startTimes?.[at] ?? 0;
     this.#value(2, chunk, at, extras, startMs);
     if (extras?.exemplars !== undefined) for (const exemplar of extras.exemplars) this.#exemplar(2, exemplar);
-    const metadata = describe?.(table.label(first - 2));
-    if (metadata !== undefined) this.#metadata2(metadata);
+    if (describe !== undefined) this.#describe2(table, first - 2, describe);
     this.#startTime(startTags.series, startMs);
     writer.close(start);
   }
@@ -214,7 +213,16 @@ export class RequestEncoder {
     writer.close(start);
   }
 
-  #metadata2({ type, help, unit }: BatchMetadata): void {
+  /** A receiver may replace `__type__` and `__unit__` by the metadata, which would merge series that differ only in them. */
+  #describe2(table: SeriesTable, series: number, describe: Describe): void {
+    const family = describe(table.label(series));
+    const type = table.hasTypeLabels ? table.label(series, '__type__') : '';
+    const unit = table.hasTypeLabels ? table.label(series, '__unit__') : '';
+    if (type !== '' || unit !== '') this.#metadata2(type, family?.help ?? '', unit);
+    else if (family !== undefined) this.#metadata2(family.type, family.help, family.unit);
+  }
+
+  #metadata2(type: string, help: string, unit: string): void {
     const writer = this.#writer;
     const start = writer.open(tags[2].metadata);
     writer.varint(0x08);

@@ -290,3 +290,18 @@ test('a request whose AWS signature has expired is signed and sent again', async
   await node.append(one('m'));
   await until('the samples arrive', () => receiver.count === 1);
 });
+
+test('series that differ only in their type or unit label stay apart at a receiver of 2.0', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const node = (await TestNode.start(context, writeConfig(receiver.url, version2))).own();
+  node.metadata.set('m', { metric: 'm', type: 'counter', help: 'Help.', unit: 'bytes' });
+  const sent = batchOf(
+    [{ __name__: 'm', __type__: 'counter', __unit__: 'seconds' }, Date.now(), 1],
+    [{ __name__: 'm', __type__: 'gauge' }, Date.now(), 2],
+  );
+  await node.append(sent);
+  await node.writer.flush();
+  const decoder = new RemoteWrite2Decoder({ sizeMax: 1 << 20, hashSeed: 1, typeAndUnitLabels: true });
+  const { batch } = decoder.decode(receiver.requests.at(-1)?.body ?? assert.fail());
+  assert.deepEqual(Array.from(batch.series, String).sort(), Array.from(sent.series, String));
+});

@@ -12,6 +12,8 @@ export class SeriesTable {
   /** A series is an offset here: the size of its encoded labels, their number, then the number of each pair. */
   series: Uint32Array = new Uint32Array(1024);
   seriesCount = 0;
+  /** Whether any series has `__type__` or `__unit__`. */
+  hasTypeLabels = false;
   /** Pairs as `labels` fields of remote write 1.0. Pair `n` ends where pair `n + 1` starts. */
   readonly encoded: ProtoWriter = new ProtoWriter();
   readonly pairStarts: number[] = [0];
@@ -62,6 +64,7 @@ export class SeriesTable {
     if (byValue === undefined) {
       byValue = new Map();
       this.#pairs.set(name, byValue);
+      this.hasTypeLabels ||= name === '__type__' || name === '__unit__';
     }
     const known = byValue.get(value);
     if (known !== undefined) return known;

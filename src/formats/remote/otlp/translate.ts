@@ -17,6 +17,7 @@ import type { Family, OtlpRules } from './family.ts';
 import { droppedSeries, invalidSeries, type KnownPoints, refusedSeries } from './known_points.ts';
 import { ResourceLabels, seriesLabels } from './labels.ts';
 import type { MetricKind, OtlpScope } from './model.ts';
+import { unitName } from './names.ts';
 import { fromExplicit, fromExponential } from './native.ts';
 import { Point } from './point.ts';
 import { enter, readGroup, readMetric, readRequest } from './read_groups.ts';
@@ -309,7 +310,8 @@ export class Translation {
     if (this.#rules.typeAndUnitLabels === true) {
       const { type, unit } = this.#known.family().metadata;
       if (type !== 'unknown') labels.set('__type__', type);
-      if (unit !== '') labels.set('__unit__', unit);
+      // Prometheus translates the unit a second time, so `[s]` becomes `seconds`.
+      if (unit !== '') labels.set('__unit__', unitName(unit));
     }
     return labels;
   }
