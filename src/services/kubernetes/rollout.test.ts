@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { awaitedNodes, isRollingOut, type RolloutCluster } from './rollout.ts';
+import { awaitedNodes, type RolloutCluster, Rollouts, type StatefulSet } from './rollout.ts';
 
 test('a node waits only if its stop would take the quorum or the last in-sync replica', () => {
   // Each letter is a node, and "a" stops.
@@ -32,8 +32,18 @@ test('an update and its rollback are rollouts; an uninstall, scaling to zero and
     status: { currentRevision: 'old', updateRevision: 'old' },
   };
   const updated = { ...steady, status: { currentRevision: 'old', updateRevision: 'new' } };
-  assert.ok(isRollingOut(updated, 'old') && isRollingOut(updated, 'new') && isRollingOut(steady, 'new'));
+  const finished = { ...steady, status: { currentRevision: 'new', updateRevision: 'new' } };
+  /** The node sees one state every ten minutes. */
+  const waits = (stopMinute: number, ...states: (StatefulSet | undefined)[]): boolean => {
+    const rollouts = new Rollouts();
+    for (const [at, set] of states.entries()) rollouts.observe(set, at * 600_000);
+    return rollouts.causedStop(stopMinute * 60_000);
+  };
+  assert.ok(waits(10, steady, updated) && waits(0, updated) && waits(10, finished, steady));
+  assert.ok(waits(10, steady, updated, steady), 'rolled back during the wait');
+  assert.ok(waits(10.2, steady, updated, steady), 'rolled back during the preStop hook');
+  assert.ok(!waits(20, steady, updated, steady) && !waits(0, steady));
   const deleted = { ...updated, metadata: { name: 't', deletionTimestamp: '2026-01-01T00:00:00Z' } };
-  for (const set of [undefined, deleted, { ...updated, spec: { replicas: 0 } }, steady])
-    assert.equal(isRollingOut(set, 'old'), false);
+  for (const set of [undefined, deleted, { ...updated, spec: { replicas: 0 } }])
+    assert.equal(waits(10, steady, updated, set), false);
 });

@@ -13,14 +13,28 @@ export interface StatefulSet {
 
 export type RolloutCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
 
-/**
- * Other deletions must not wait: that of a namespace keeps the StatefulSet until its pods are gone. `firstRevision` is the
- * update revision at this node's start. It reveals a rollback, in which both revisions of the status are equal.
- */
-export function isRollingOut(set: StatefulSet | undefined, firstRevision: string | undefined): boolean {
-  if (!set?.spec.replicas || set.metadata.deletionTimestamp !== undefined) return false;
-  const { currentRevision, updateRevision } = set.status ?? {};
-  return updateRevision !== currentRevision || updateRevision !== firstRevision;
+/** Covers the time from a pod's deletion to its SIGTERM, which the preStop hook delays. */
+const signalDelayMsMax = 60_000;
+
+/** Tells a rollout from other deletions, which must not wait: that of a namespace keeps the StatefulSet until its pods are gone. */
+export class Rollouts {
+  /** The update revision at this node's start. It reveals a rollback, in which both revisions of the status are equal. */
+  #firstRevision: string | undefined;
+  #seenAtMs = Number.NEGATIVE_INFINITY;
+
+  observe(set: StatefulSet | undefined, nowMs: number): void {
+    const { currentRevision, updateRevision } = set?.status ?? {};
+    this.#firstRevision ??= updateRevision;
+    if (!set?.spec.replicas || set.metadata.deletionTimestamp !== undefined)
+      this.#seenAtMs = Number.NEGATIVE_INFINITY;
+    else if (updateRevision !== currentRevision || updateRevision !== this.#firstRevision)
+      this.#seenAtMs = nowMs;
+  }
+
+  /** A rollback to this pod's revision ends the rollout, but does not undo the pod's deletion. */
+  causedStop(stopAtMs: number): boolean {
+    return this.#seenAtMs >= stopAtMs - signalDelayMsMax;
+  }
 }
 
 /**

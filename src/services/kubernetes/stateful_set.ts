@@ -8,7 +8,7 @@ import {
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
 import { type Clock, delay, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
-import { awaitedNodes, isRollingOut, type RolloutCluster, type StatefulSet } from './rollout.ts';
+import { awaitedNodes, type RolloutCluster, Rollouts, type StatefulSet } from './rollout.ts';
 import { Scaling, type ScalingCluster } from './scaling.ts';
 import type { KubernetesFlags } from './settings.ts';
 
@@ -28,8 +28,8 @@ export class StatefulSetFollower {
   readonly #cluster: ScalingCluster & RolloutCluster;
   readonly #scaling: Scaling;
   readonly #stop = new AbortController();
+  readonly #rollouts = new Rollouts();
   #watch: WatchedObjects<StatefulSet> | undefined;
-  #firstRevision: string | undefined;
   #timer: Timer | undefined;
 
   constructor(context: Context, cluster: ScalingCluster & RolloutCluster, restart: () => void) {
@@ -52,10 +52,10 @@ export class StatefulSetFollower {
       fieldSelector: `metadata.name=${flags.kubernetesStatefulSet}`,
     };
     const access = kubernetesAccess(flags.kubernetesKubeconfig);
-    this.#watch = watchKubernetes(access, resource, discoveryDeps, () => undefined, this.#stop.signal);
+    this.#watch = watchKubernetes(access, resource, discoveryDeps, () => this.#observe(), this.#stop.signal);
     if (this.#stop.signal.aborted) return;
     this.#timer = repeat(this.#context.clock, stepMs, () => {
-      this.#firstRevision ??= this.#set?.status?.updateRevision;
+      this.#observe();
       return this.#scaling.step(this.#watch?.error === undefined ? this.#set?.spec : undefined);
     });
   }
@@ -64,10 +64,14 @@ export class StatefulSetFollower {
     return this.#watch?.objects.values().next().value;
   }
 
+  #observe(): void {
+    this.#rollouts.observe(this.#set, this.#context.clock.monotonicMs());
+  }
+
   /** What the node must wait for before it stops. */
-  #obstacle(): string | undefined {
+  #obstacle(stopAtMs: number): string | undefined {
     if (this.#scaling.mustStay(this.#set?.spec)) return 'the drain to finish';
-    const nodes = isRollingOut(this.#set, this.#firstRevision) ? awaitedNodes(this.#cluster) : [];
+    const nodes = this.#rollouts.causedStop(stopAtMs) ? awaitedNodes(this.#cluster) : [];
     return nodes.length > 0 ? `${nodes.join(', ')} to be up and in sync` : undefined;
   }
 
@@ -75,8 +79,9 @@ export class StatefulSetFollower {
   async untilStopIsSafe(): Promise<void> {
     const { clock, log } = this.#context;
     let logged: string | undefined;
-    for (let ledAtMs = clock.monotonicMs(); ; await delay(clock, stepMs)) {
-      const obstacle = this.#obstacle();
+    const stopAtMs = clock.monotonicMs();
+    for (let ledAtMs = stopAtMs; ; await delay(clock, stepMs)) {
+      const obstacle = this.#obstacle(stopAtMs);
       if (obstacle === undefined) return;
       if (obstacle !== logged) log.info({}, `Waiting for ${obstacle} before stopping`);
       logged = obstacle;
