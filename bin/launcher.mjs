@@ -4,6 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import { availableParallelism, totalmem } from 'node:os';
+import { cgroupMemoryBytes } from './cgroup_limits.mjs';
 
 /**
  * Node's file system. An import of it would run all of its getters, and load its streams: a seventh of the time that Node
@@ -25,11 +26,11 @@ function bytesOf(text = '') {
   return Number(number) * 1024 ** ' KMGT'.indexOf(unit.toUpperCase());
 }
 
+const machineBytes = Math.min(cgroupMemoryBytes(), totalmem());
+
 function memoryBytes(words) {
   const given = flagValue(words, 'memory.limit');
-  return given && given !== '0'
-    ? bytesOf(given)
-    : Math.min(process.constrainedMemory() || Infinity, totalmem());
+  return given && given !== '0' ? bytesOf(given) : machineBytes;
 }
 
 /** The control thread and the workers. */
@@ -52,8 +53,12 @@ export function poolThreads(words) {
  * before it is refused. A lower limit would turn a refusal into a crash.
  */
 function oldSpaceFlags(words) {
+  const flags = (bytes) => [`--max-old-space-size=${Math.ceil(bytes / 2 ** 20)}`];
   const bytes = Math.max(0.75 * memoryBytes(words), 4 * bytesOf(flagValue(words, 'query.max-memory')));
-  return bytes > 2 ** 32 ? [`--max-old-space-size=${Math.ceil(bytes / 2 ** 20)}`] : [];
+  if (isNode(words) && bytes > 2 ** 32) return flags(bytes);
+  // On cgroup v1, Node derives its default from the reservation.
+  const hasReservation = (process.constrainedMemory() || Infinity) < machineBytes;
+  return hasReservation ? flags(Math.min(2 ** 32, Math.max(2 ** 28, 0.75 * machineBytes))) : [];
 }
 
 /**
@@ -89,8 +94,7 @@ export const nodeFlags = [...heapFlags(semiSpaceMegabytes([])), ...backgroundFla
  */
 function flagsFor(words) {
   const [command = '', name] = words;
-  if (isNode(words))
-    return [...heapFlags(semiSpaceMegabytes(words)), ...oldSpaceFlags(words), ...backgroundFlags];
+  if (isNode(words)) return [...heapFlags(semiSpaceMegabytes(words)), ...backgroundFlags];
   if (command !== 'exporter' || name === 'kube-state') return heapFlags(4);
   const compilers = name === 'blackbox' ? [] : ['--no-turbofan', '--no-maglev'];
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
@@ -115,7 +119,7 @@ export function missingFlags(words) {
   const given = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')];
   const nameOf = (flag) => flag.split('=')[0]?.replaceAll('_', '-');
   const names = new Set(given.map(nameOf));
-  return flagsFor(words).filter((flag) => !names.has(nameOf(flag)));
+  return [...flagsFor(words), ...oldSpaceFlags(words)].filter((flag) => !names.has(nameOf(flag)));
 }
 
 /** Names the process that a node must not outlive, for its child's environment. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
-import { cgroupCores, cgroupMemoryBytes } from './cgroup_limits.ts';
+import { cgroupCores, cgroupMemoryBytes } from '../../bin/cgroup_limits.mjs';
 
 const limitOf = (cgroup: string, files: Record<string, string>, limit = cgroupMemoryBytes): number =>
   limit((path) =>
@@ -38,4 +39,22 @@ test('the lowest CPU quota of the cgroup and its ancestors applies, on both vers
   assert.equal(limitOf(docker, v1, cgroupCores), 3);
   assert.equal(limitOf(docker, { ...v1, 'cpu/cpu.cfs_quota_us': '-1\n' }, cgroupCores), Infinity);
   assert.equal(limitOf('', {}, cgroupCores), Infinity);
+});
+
+test('the launcher sizes the heap by the limit, not by a reservation', () => {
+  for (const [command, limit, reserved, heap] of [
+    ['node', 8192, 256, '6144'],
+    ['node', 2048, 256, '1536'],
+    ['import', 8192, 256, '4096'],
+    ['node', 2048, 2048, undefined],
+  ] as const) {
+    const script = `
+      const read = (path) => path === '/proc/self/cgroup' ? '4:memory:/' : 'hierarchical_memory_limit ${limit * 2 ** 20}';
+      process.getBuiltinModule = () => ({ readFileSync: read });
+      process.constrainedMemory = () => ${reserved * 2 ** 20};
+      os.totalmem = () => 2 ** 34;
+      import('${new URL('../../bin/launcher.mjs', import.meta.url)}').then((it) => console.log(it.missingFlags(['${command}'])));`;
+    const flags = execFileSync(process.execPath, ['--eval', script], { encoding: 'utf8', env: {} });
+    assert.equal(/old-space-size=(\d+)/.exec(flags)?.[1], heap);
+  }
 });

@@ -1,6 +1,6 @@
 /** The node's memory limit, and the default budgets that follow from it. */
 import { totalmem } from 'node:os';
-import { cgroupMemoryBytes } from './cgroup_limits.ts';
+import { cgroupMemoryBytes } from '../../bin/cgroup_limits.mjs';
 
 /** The configured limit, else the cgroup's; Infinity where there is neither. */
 function memoryCapBytes(configuredBytes: number): number {

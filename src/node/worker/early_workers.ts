@@ -4,7 +4,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { cgroupCores } from '../cgroup_limits.ts';
+import { cgroupCores } from '../../../bin/cgroup_limits.mjs';
 
 /** The maximum default number of workers. */
 const workersMax = 8;

@@ -4,11 +4,13 @@
  * a reservation, for a limit. `os.availableParallelism` misses the CPU quota on cgroup v1, and on v2 uses the
  * quota of the topmost ancestor instead of the lowest quota.
  */
-import { readFileSync } from 'node:fs';
+
+// See `files` in launcher.mjs.
+const { readFileSync } = process.getBuiltinModule?.('node:fs') ?? (await import('node:fs'));
 
 const mount = '/sys/fs/cgroup';
 
-function readIfThere(path: string): string {
+function readIfThere(path) {
   try {
     return readFileSync(path, 'utf8');
   } catch {
@@ -17,16 +19,13 @@ function readIfThere(path: string): string {
 }
 
 /** `/a/b`, `/a` and ``. A container may have its own cgroup mounted as the root, so any of them may be absent. */
-function withAncestors(path: string): string[] {
+function withAncestors(path) {
   const names = path.split('/').filter((name) => name !== '');
   return [...names.map((_, at) => `/${names.slice(0, names.length - at).join('/')}`), ''];
 }
 
-/** Returns an empty text for a missing file. */
-type Read = (path: string) => string;
-
 /** The directories of the cgroup and its ancestors. */
-function cgroupsOf(controller: string, read: Read): { isV1: boolean; directories: string[] } {
+function cgroupsOf(controller, read) {
   const own = read('/proc/self/cgroup');
   const v1Path = new RegExp(`^\\d+:(?:\\w+,)*${controller}(?:,\\w+)*:(.*)$`, 'm').exec(own)?.[1];
   const root = v1Path === undefined ? mount : `${mount}/${controller}`;
@@ -34,10 +33,10 @@ function cgroupsOf(controller: string, read: Read): { isV1: boolean; directories
   return { isV1: v1Path !== undefined, directories: paths.map((path) => root + path) };
 }
 
-const lowest = (limits: readonly number[]): number => Math.min(...limits.filter((limit) => limit > 0));
+const lowest = (limits) => Math.min(...limits.filter((limit) => limit > 0));
 
 /** Infinity without a limit. */
-export function cgroupMemoryBytes(read: Read = readIfThere): number {
+export function cgroupMemoryBytes(read = readIfThere) {
   const { isV1, directories } = cgroupsOf('memory', read);
   const texts = directories.flatMap((directory) =>
     isV1
@@ -50,7 +49,7 @@ export function cgroupMemoryBytes(read: Read = readIfThere): number {
 /**
  * The CPU quota in cores, which may be a fraction. Infinity without a quota; shares and weights do not count.
  */
-export function cgroupCores(read: Read = readIfThere): number {
+export function cgroupCores(read = readIfThere) {
   const { isV1, directories } = cgroupsOf('cpu', read);
   const quotas = directories.map((directory) => {
     const [quota, period] = isV1
