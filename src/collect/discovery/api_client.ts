@@ -1,4 +1,4 @@
-/** Requests to a provider's HTTP API, with a deadline, a size limit and retries when throttled. */
+/** Requests to a provider's HTTP API, with a deadline, a size limit, pacing and retries. */
 
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
@@ -18,13 +18,16 @@ import {
 } from '../../lib/http/index.ts';
 import { ApiError } from './errors.ts';
 import type { DiscoveryDeps } from './refresh.ts';
+import { RequestPace } from './request_pace.ts';
 import { backoff, withDeadline } from './waiting.ts';
 
 const bodyBytesMax = 128 * 1024 * 1024;
 const errorLengthMax = 500;
-const attemptsMax = 3;
+const attemptsMax = { throttled: 6, failed: 3 } as const;
 const retryAfterMsMax = 60_000;
-const throttledStatuses: readonly number[] = [429, 503];
+const failedStatuses: readonly number[] = [500, 502, 503, 504];
+/** ECS throttles with status 400, EC2 with 503, and GCE and Hetzner Robot with 403. */
+const throttledText = /ThrottlingException|RequestLimitExceeded|rate_?limit_?exceeded/i;
 const poolLimits = { perOriginMax: 64, idleMs: 5 * 60_000, connectTimeoutMs: 10_000 };
 const gunzipAsync = promisify(gunzip);
 
@@ -48,18 +51,21 @@ export class ApiClient {
   readonly #config: HttpClientConfig;
   readonly #deps: DiscoveryDeps;
   readonly #socketPath: string | undefined;
+  readonly #pace: RequestPace;
   #pool: Promise<HttpConnections> | undefined;
 
   constructor(config: HttpClientConfig, deps: DiscoveryDeps, socketPath?: string) {
     this.#config = config;
     this.#deps = deps;
+    this.#pace = new RequestPace(deps.clock);
     this.#socketPath = socketPath;
   }
 
   /** Rejects with ApiError unless the status is one of `successStatuses`. */
   async request(request: ApiRequest, signal: AbortSignal): Promise<ApiResponse> {
     const { clock, random } = this.#deps;
-    for (let attempt = 1; ; attempt++) {
+    for (let attempt = 1, failures = 0; ; attempt++) {
+      const turn = await this.#pace.turn(signal);
       const response = await withDeadline(
         clock,
         signal,
@@ -75,13 +81,20 @@ export class ApiClient {
         throw new ApiError(0, `${this.#describe(request)}: ${requestErrorText(cause)}`, { cause });
       });
       const { status, text } = response;
-      if (request.successStatuses?.includes(status) ?? status === 200) return response;
+      if (request.successStatuses?.includes(status) ?? status === 200) {
+        this.#pace.succeeded();
+        return response;
+      }
       const waitMs = retryAfterMs(response, clock.nowMs()) ?? backoffMs(backoff, attempt, random);
-      // The JSON APIs of AWS throttle with status 400.
-      const isThrottled = throttledStatuses.includes(status) || text.includes('ThrottlingException');
-      if (!isThrottled || attempt === attemptsMax || waitMs > retryAfterMsMax) {
+      const isThrottled = status === 429 || throttledText.test(text);
+      if (isThrottled) this.#pace.throttled(turn);
+      // A watch resumes by itself, and counts its failures.
+      const isRetried = isThrottled
+        ? attempt < attemptsMax.throttled
+        : !request.stream && failedStatuses.includes(status) && ++failures < attemptsMax.failed;
+      if (!isRetried || waitMs > retryAfterMsMax) {
         throw new ApiError(
-          status,
+          isThrottled ? 429 : status,
           `${this.#describe(request)}: server returned HTTP status ${statusText(status)}: ${errorDetail(text)}`,
         );
       }

@@ -20,7 +20,7 @@ export class HttpDiscoveryError extends CodedError {
 /** A request to a provider's API failed. */
 export class ApiError extends CodedError {
   override readonly name = 'ApiError';
-  /** The HTTP status, or 0 without a usable response. */
+  /** The HTTP status, 429 for any kind of throttling, or 0 without a usable response. */
   readonly status: number;
 
   constructor(status: number, message: string, options?: { cause?: unknown }) {

@@ -23,18 +23,18 @@ export class ProviderHealth {
     const mechanism = this.#mechanism;
     const err = errorText(error);
     this.#deps.log.error({ mechanism, err }, 'Service discovery failed; keeping the previous targets');
-    this.report([err], error);
+    this.report([error]);
   }
 
   /** Replaces the reported problems, without logging. */
-  report(reasons: readonly string[], failure: unknown = reasons[0]): void {
+  report(failures: readonly unknown[]): void {
     this.#withdraw?.();
-    this.#deps.onHealth?.(this, failure);
+    this.#deps.onHealth?.(this, failures[0]);
     this.#withdraw = this.#deps.metrics.problems.watch(() =>
-      reasons.map((reason) => ({
+      failures.map((failure) => ({
         code: 'discovery_failed',
         severity: 'error',
-        message: `Service discovery (${this.#mechanism}) failed: ${reason}`,
+        message: `Service discovery (${this.#mechanism}) failed: ${errorText(failure)}`,
       })),
     );
   }

@@ -1,5 +1,5 @@
 /** The common shape of mechanisms that list a provider's API at an interval. */
-import { pause } from '../../lib/base/index.ts';
+import { errorText, pause } from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { ApiClient } from './api_client.ts';
@@ -17,7 +17,8 @@ export interface ListedObject {
 }
 
 export interface Lister {
-  list(signal: AbortSignal): Promise<readonly ListedObject[]>;
+  /** `onFailure` reports a part that cannot be listed, while the others can. */
+  list(signal: AbortSignal, onFailure: (error: Error) => void): Promise<readonly ListedObject[]>;
 }
 
 interface PollingConfig {
@@ -37,9 +38,18 @@ export function pollingDiscovery(
     async start(publish, signal) {
       const api = new ApiClient(config.httpClientConfig, deps, config.socketPath);
       const lister = open(api);
+      let failures: Error[] = [];
+      const onFailure = (error: Error): void => {
+        if (failures.push(error) === 1) deps.metrics.refreshFailures.inc({ mechanism });
+        deps.log.error(
+          { mechanism, err: errorText(error) },
+          'Service discovery failed in part; keeping the previous targets of that part',
+        );
+      };
       const refresh = async (): Promise<TargetGroup[]> => {
+        failures = [];
         const groups: TargetGroup[] = [];
-        for (const { id, targets } of await lister.list(signal)) {
+        for (const { id, targets } of await lister.list(signal, onFailure)) {
           groups.push({
             source: id,
             labels: Labels.empty,
@@ -49,9 +59,8 @@ export function pollingDiscovery(
         }
         return groups;
       };
-      await runRefreshLoop({ mechanism, intervalMs, refresh }, deps, publish, signal).finally(() =>
-        api.close(),
-      );
+      const options = { mechanism, intervalMs, refresh, partialFailures: () => failures };
+      await runRefreshLoop(options, deps, publish, signal).finally(() => api.close());
     },
   };
 }

@@ -21,7 +21,7 @@ export interface RefreshOptions {
   readonly intervalMs: number;
   readonly refresh: (signal: AbortSignal) => Promise<readonly TargetGroup[]>;
   /** Why parts of the last refresh failed, if any did. The mechanism has logged them. */
-  readonly partialFailures?: () => readonly string[];
+  readonly partialFailures?: () => readonly unknown[];
   /** Given a function that asks for a refresh now; calls while one runs are folded into one more. */
   readonly onStart?: (wake: () => void) => void;
 }

@@ -135,3 +135,41 @@ test('the AWS role ecs takes names of clusters, and reports one that does not ex
   const mistyped = run('prd');
   await mistyped.until(() => mistyped.problems().includes('the ECS cluster "prd" does not exist'));
 });
+
+test('100 clusters are listed under a rate limit and despite a 500; forbidden ones are named', async (context) => {
+  await startAws(context);
+  const names = Array.from({ length: 100 }, (_, i) => `c${i}`);
+  const forbidden = new Set(['DescribeClusters c7', 'ListTasks c8']);
+  // One bucket of 50 requests for all actions, refilled with 20 a second.
+  let [tokens, filledAtMs, accepted, throttled] = [50, performance.now(), 0, 0];
+  const endpoint = await serveProvider(context, ({ headers, body }, response) => {
+    tokens = Math.min(50, tokens + (performance.now() - filledAtMs) / 50);
+    filledAtMs = performance.now();
+    if (tokens < 1) {
+      throttled++;
+      return void response.writeHead(400).end('{"__type":"ThrottlingException"}');
+    }
+    tokens--;
+    if (++accepted === 30) return void response.writeHead(500).end();
+    const action = String(headers['x-amz-target']).split('.')[1];
+    const { cluster, clusters = [cluster] } = JSON.parse(body) as { cluster: string; clusters?: string[] };
+    if (clusters.some((name) => forbidden.has(`${action} ${name}`)))
+      return void response.writeHead(400).end('{"__type":"AccessDeniedException"}');
+    return {
+      clusterArns: names,
+      clusters: clusters.map((name) => ({ clusterArn: name, clusterName: name })),
+      taskArns: [cluster],
+      tasks: [{ taskArn: cluster, attachments: attached({ privateIPv4Address: '127.0.0.2' }) }],
+    };
+  });
+  const provider = runProvider(context, 'ecs', { endpoint, region: 'r', refresh_interval: '100ms' });
+  const named = () => provider.problems().match(/c\d+(?=" cannot be listed.*AccessDenied)/g);
+  await provider.until(() => provider.problems() !== '');
+  assert.deepEqual([provider.targets.length, named()], [98, ['c7', 'c8']], provider.problems());
+  assert.ok(throttled < accepted / 4, `${throttled} requests were throttled, and ${accepted} accepted`);
+
+  names.length = 10;
+  forbidden.clear();
+  forbidden.add('DescribeTasks c1');
+  await provider.until(() => String(named()) === 'c1' && provider.targets.length === 10);
+});

@@ -6,7 +6,7 @@ import { AwsApi } from '../aws_api.ts';
 import type { AwsServiceSdConfig } from '../config/clouds_aws.ts';
 import { filterParameters, type InstancesPage } from '../ec2/discovery.ts';
 import { itemsOf, type XmlList } from '../ec2/labels.ts';
-import { ApiError } from '../errors.ts';
+import { ApiError, hasStatus } from '../errors.ts';
 import { type ListedObject, pollingDiscovery } from '../polling.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery } from '../target_group.ts';
@@ -36,24 +36,41 @@ export function createEcsDiscovery(config: AwsServiceSdConfig, deps: DiscoveryDe
   return pollingDiscovery(config, deps, (api) => {
     const ecs = new AwsApi('ecs', config, api, deps);
     const ec2 = new AwsApi('ec2', { ...config, endpoint: '' }, api, deps);
+    let known = new Map<string, readonly ListedObject[]>();
     return {
-      async list(stop) {
-        // The first failure ends the other requests.
+      async list(stop, onFailure) {
+        // A failure that concerns all clusters ends the other requests.
         const ended = new AbortController();
         const signal = AbortSignal.any([stop, ended.signal]);
         setMaxListeners(0, signal);
         try {
-          return await new Refresh(config, ecs, ec2, signal).tasks();
+          const clusters = await new Refresh(config, ecs, ec2, signal).clusters();
+          const refusals = clusters.flatMap(({ refusal }) => refusal ?? []);
+          if (refusals[0] !== undefined && refusals.length === clusters.length) throw refusals[0];
+          for (const refusal of refusals) onFailure(refusal);
+          known = new Map(clusters.map(({ id, tasks }) => [id, tasks ?? known.get(id) ?? []]));
+          return [...known.values()].flat();
         } catch (error) {
-          ended.abort();
           ecs.reset();
           ec2.reset();
           throw error;
+        } finally {
+          ended.abort();
         }
       },
     };
   });
 }
+
+/** Has either the tasks or a refusal. */
+interface ListedCluster {
+  readonly id: string;
+  readonly tasks?: readonly ListedObject[];
+  readonly refusal?: ApiError;
+}
+
+/** Such as a missing permission, which may concern only one cluster. */
+const isDenial = (error: unknown): error is ApiError => hasStatus(error, 400) || hasStatus(error, 403);
 
 class Refresh {
   readonly #config: AwsServiceSdConfig;
@@ -74,15 +91,30 @@ class Refresh {
     });
   }
 
-  async tasks(): Promise<ListedObject[]> {
+  async clusters(): Promise<ListedCluster[]> {
     const named = this.#config.clusters;
     const ids = named.length > 0 ? named : await this.#list('ListClusters', 'clusterArns');
-    const clusters = await this.#describe<Cluster>('DescribeClusters', 'clusters', ids);
-    const missing = named.find(
-      (id) => !clusters.some((one) => [one.clusterArn, one.clusterName].includes(id)),
+    // One forbidden cluster fails the call for all.
+    const described = await this.#describe<Cluster>('DescribeClusters', 'clusters', ids).catch((error) =>
+      isDenial(error) ? undefined : Promise.reject(error),
     );
-    if (missing !== undefined) throw new ApiError(0, `the ECS cluster "${missing}" does not exist`);
-    return (await Promise.all(clusters.map((cluster) => this.#tasksOf(cluster)))).flat();
+    return Promise.all(ids.map((id) => this.#cluster(id, described)));
+  }
+
+  async #cluster(id: string, described: readonly Cluster[] | undefined): Promise<ListedCluster> {
+    try {
+      const clusters = described ?? (await this.#describe<Cluster>('DescribeClusters', 'clusters', [id]));
+      const cluster = clusters.find((one) => one.clusterArn === id || one.clusterName === id);
+      if (cluster !== undefined) return { id, tasks: await this.#tasksOf(cluster) };
+      if (!this.#config.clusters.includes(id)) return { id, tasks: [] };
+      return { id, refusal: new ApiError(404, `the ECS cluster "${id}" does not exist`) };
+    } catch (error) {
+      if (!isDenial(error)) throw error;
+      return {
+        id,
+        refusal: new ApiError(error.status, `the ECS cluster "${id}" cannot be listed: ${error.message}`),
+      };
+    }
   }
 
   async #tasksOf(cluster: Cluster): Promise<ListedObject[]> {
