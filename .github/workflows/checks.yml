@@ -18,14 +18,14 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
       - run: sudo git config --system safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           repository: prometheus/prometheus
           ref: d15adb9ad7e5d9fbde3a9a8f30200593a5a14d86
@@ -34,7 +34,7 @@ jobs:
             config/testdata
             model/rulefmt/testdata
             promql/promqltest/testdata
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           repository: prometheus/alertmanager
           ref: 68fb2d5759b3a92c0bb2a1a13d4ef7ff5b06256d
