@@ -58,13 +58,20 @@ export class OutOfOrderIntake {
     while (this.#place < ahead.count && (ahead.times[this.#place] as number) < timeMs) this.#place++;
   }
 
+  get #isThere(): boolean {
+    return this.#place < this.#ahead.count && this.#ahead.times[this.#place] === this.#lastMs;
+  }
+
+  /** Whether that sample is stored already. */
+  has(words: Uint32Array, at: number, histogram: FloatHistogram | null): boolean {
+    return this.#isThere && this.#ahead.equals(this.#place, words, at, histogram);
+  }
+
   /** Takes that sample: the histogram, or the float in `words[at, at + 2)`. Where there is one at its time the epoch decides. */
   take(words: Uint32Array, at: number, histogram: FloatHistogram | null, epoch: number): Verdict {
-    const ahead = this.#ahead;
-    const place = this.#place;
-    const isThere = place < ahead.count && ahead.times[place] === this.#lastMs;
-    const same = isThere && ahead.equals(place, words, at, histogram);
-    if (isThere && epoch <= (ahead.epochs[place] as number))
+    const isThere = this.#isThere;
+    const same = this.has(words, at, histogram);
+    if (isThere && epoch <= (this.#ahead.epochs[this.#place] as number))
       return same ? Verdict.duplicate : Verdict.conflict;
     if (this.isBounded && this.isFull) return Verdict.limited;
     // One that says the same under a higher epoch is kept, too: what comes under an epoch in between must lose.

@@ -188,7 +188,7 @@ export class Admission {
         outcome.appended++;
         continue;
       }
-      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, i))
+      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, refs, i))
         verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
@@ -411,10 +411,12 @@ export class Admission {
     );
   }
 
-  #isThere({ shard }: AdmitPlace, batch: WriteBatch, i: number): boolean {
-    const ref = this.#head.find(shard, batch.series.at(batch.refs[i] as number) as Labels);
+  #isThere({ shard }: AdmitPlace, batch: WriteBatch, refs: Int32Array, i: number): boolean {
+    const series = batch.refs[i] as number;
+    let ref = refs[series] as number;
+    if (ref < 0 || !this.#head.isOf(ref, shard)) ref = this.#head.find(shard, batch.series.at(series) as Labels);
     const histogram = batch.histograms?.at(i) ?? null;
-    return ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, histogram);
+    return ref >= 0 && this.#head.holdsResent(ref, batch.timestamps[i] as number, batch.values, i, histogram);
   }
 
   /** Creates a series of the batch if need be. */
