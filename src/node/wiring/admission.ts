@@ -1,13 +1,5 @@
 /** The entrances of the control thread, apart from that of queries. docs/design/admission.md gives the reasons for their sizes. */
-import {
-  type Clock,
-  DelayWindow,
-  Entrance,
-  type Logger,
-  overloadReporter,
-  type Registry,
-  type WorkKind,
-} from '../../lib/base/index.ts';
+import { type Clock, DelayWindow, Entrance, type Logger, overloadReporter, type Registry, type WorkKind, type EntranceOptions } from '../../lib/base/index.ts';
 import { type RequestEntrances, requestCost } from '../../server/api/index.ts';
 import { bodyMemory, type MemoryPressure } from '../memory_pressure.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
@@ -18,8 +10,7 @@ export interface Entrances extends RequestEntrances {
 }
 
 const mebibyte = 2 ** 20;
-/** For work up to the size of the smallest window. */
-const stalledMs = 2_000;
+const lateMs = 2_000;
 
 export function createEntrances(
   { layout }: Pick<WorkerSettings, 'layout'>,
@@ -28,13 +19,14 @@ export function createEntrances(
 ): Entrances {
   const { clock } = deps;
   const memory = bodyMemory(pressure);
+  const options = (kind: WorkKind, targetMs: number, min: number): EntranceOptions => ({
+    clock,
+    capacity: new DelayWindow({ targetMs, min, max: Math.min(16 * min, memory.bodyBytesMax / 16), ...(kind === 'writes' && { lateMs }) }),
+    observer: overloadReporter(kind, deps),
+  });
+  /** These may wait long for a quorum or for their client. */
   const timed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
-    new Entrance({
-      clock,
-      capacity: new DelayWindow({ targetMs, min, max: Math.min(16 * min, memory.bodyBytesMax / 16) }),
-      observer: overloadReporter(kind, deps),
-      stalledMs: (cost) => stalledMs * Math.max(1, cost / min),
-    });
+    new Entrance({ ...options(kind, targetMs, min), stalledMs: (cost) => lateMs * Math.max(1, cost / min) });
   const workers = Math.max(1, layout.workers);
   return {
     bodyBytesMax: memory.bodyBytesMax,
@@ -42,7 +34,7 @@ export function createEntrances(
     responses: new Entrance({ clock, capacity: memory }),
     alerts: timed('alerts', 500, mebibyte),
     pushes: timed('pushes', 300, mebibyte),
-    writes: timed('writes', 300, 4 * mebibyte * workers),
+    writes: new Entrance(options('writes', 300, 4 * mebibyte * workers)),
     federations: timed('federations', 500, 4 * requestCost),
     transfers: timed('transfers', 100, 16 * mebibyte),
   };

@@ -124,6 +124,20 @@ for (const nodes of [1, 3])
     });
   });
 
+test('writes that cost ten times what their size suggests still finish in time', async () => {
+  const flood = new Flood(3, 1);
+  await flood.run(async () => {
+    for (const thread of flood.cluster.node('node-1').threads) thread.msPerByte = 10 * msPerByte;
+    const best = await flood.send(2, 20_000);
+    const rate = flood.send(200, 60_000);
+    await flood.cluster.pause(45_000);
+    const beganMs = flood.nowMs;
+    assert.equal(await flood.write(0, ['small']), 204);
+    assert.ok(flood.nowMs - beganMs < 5_000, `a write took ${flood.nowMs - beganMs} ms`);
+    assert.ok((await rate) > 0.7 * best, `${await rate} requests a second, after ${best}`);
+  });
+});
+
 // Of two nodes, only the follower's responses show that it works. From three on, its health reports do too.
 for (const [nodes, busyMs] of [
   [2, 800],

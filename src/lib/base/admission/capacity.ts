@@ -21,10 +21,13 @@ interface DelayLimits {
   /** Keeps the class from starving. */
   readonly min: number;
   readonly max: number;
+  /** Work that takes longer is close to its deadline, and shrinks the window even below `min`. */
+  readonly lateMs?: number;
 }
 
 /** The most that the size changes by while its contents are replaced once. */
 const gain = 0.5;
+const lateShareMin = 1 / 16;
 
 /** Grows while work gets through within the target, and shrinks while it does not, like TCP's congestion window. */
 export class DelayWindow implements Capacity {
@@ -37,10 +40,12 @@ export class DelayWindow implements Capacity {
   }
 
   observe(cost: number, insideMs: number, isNeeded: boolean): void {
-    const { targetMs, min, max } = this.#limits;
-    const slack = Math.max(-1, 1 - insideMs / targetMs);
-    if (slack > 0 && !isNeeded) return;
-    this.size = Math.max(min, Math.min(max, this.size + Math.min(cost, this.size) * slack * gain));
+    const { targetMs, min, max, lateMs = Number.POSITIVE_INFINITY } = this.#limits;
+    const isBelowMin = this.size < min;
+    const slack = Math.max(-1, 1 - insideMs / (isBelowMin ? lateMs : targetMs));
+    if (slack > 0 && !isNeeded && !isBelowMin) return;
+    const floor = isBelowMin || insideMs > lateMs ? min * lateShareMin : min;
+    this.size = Math.max(floor, Math.min(Math.max(min, max), this.size + Math.min(cost, this.size) * slack * gain));
   }
 
   /** The next burst may be of a more expensive kind. */
