@@ -3,18 +3,14 @@
  * YAML (prometheus.io/docs/prometheus/latest/configuration/configuration/#file_sd_config). Unknown fields are
  * refused, so that a typing error doesn't silently lose targets.
  */
+
 import { createHash } from 'node:crypto';
 import { atOnce, type Clock, endsStep, errorText, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
-import { ConfigError, decodeYaml, parseJson } from '../../lib/config/index.ts';
+import { parseJson } from '../../lib/config/index.ts';
 import { isValidLabelName, Labels } from '../../lib/model/index.ts';
-import { staticGroups } from './config/basic.ts';
 import { BadTargetsError } from './errors.ts';
 import { addressLabel, type TargetGroup } from './target_group.ts';
-
-export interface ListedGroup {
-  readonly targets: Labels[];
-  readonly labels: Record<string, string>;
-}
+import { type ListedGroup, parseYamlGroups, yamlGroupSteps } from './yaml_groups.ts';
 
 type Syntax = 'json' | 'yaml';
 
@@ -68,20 +64,20 @@ type TakeGroup = (group: ListedGroup, index: number) => void;
 
 function* listSteps(text: string, syntax: Syntax, take: TakeGroup): Steps<void> {
   let count = 0;
-  function* read(list: string): Steps<void> {
+  function* read(list: string, isPiece: boolean): Steps<void> {
     const next = (group: ListedGroup): void => take(group, count++);
     if (syntax === 'json') yield* jsonSteps(list, next);
-    else parseYamlGroups(list).forEach(next);
+    else (isPiece ? yield* yamlGroupSteps(list) : parseYamlGroups(list)).forEach(next);
   }
   try {
     for (const piece of piecesOf(text, syntax)) {
       if (count > 0) yield;
-      yield* read(piece);
+      yield* read(piece, true);
     }
   } catch {
     // Only the whole text has the anchors of other pieces, and the true place of an error.
     count = 0;
-    yield* read(text);
+    yield* read(text, false);
   }
 }
 
@@ -119,20 +115,6 @@ function* jsonSteps(text: string, take: (group: ListedGroup) => void): Steps<voi
 function withLowerCaseKeys(group: unknown): unknown {
   if (!isRecord(group)) return group;
   return Object.fromEntries(Object.entries(group).map(([field, value]) => [field.toLowerCase(), value]));
-}
-
-function parseYamlGroups(text: string): ListedGroup[] {
-  try {
-    return decodeYaml(text, staticGroups, { file: '' }).value.map(({ targets, labels }) => ({
-      targets: targets.map((address) => Labels.fromRecord({ [addressLabel]: address })),
-      labels,
-    }));
-  } catch (cause) {
-    if (!(cause instanceof ConfigError)) throw cause;
-    const key = cause.field === '' ? '' : `key ${cause.field}: `;
-    const [{ column, message } = { column: 1, message: '' }] = cause.problems;
-    throw new BadTargetsError(`line ${cause.line}, column ${column}: ${key}${message}`, { cause });
-  }
 }
 
 function* decodeGroup(value: unknown, index: number): Steps<ListedGroup> {
