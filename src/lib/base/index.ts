@@ -1,5 +1,11 @@
 export { type Capacity, DelayWindow, type MemoryUse } from './admission/capacity.ts';
-export { Entrance, type EntranceObserver, type EntranceOptions, OverloadError, type Ticket } from './admission/entrance.ts';
+export {
+  Entrance,
+  type EntranceObserver,
+  type EntranceOptions,
+  OverloadError,
+  type Ticket,
+} from './admission/entrance.ts';
 export { overloadReporter, type WorkKind } from './admission/overload_report.ts';
 export { AssertionError, assert } from './assert.ts';
 export {

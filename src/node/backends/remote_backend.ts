@@ -16,9 +16,9 @@ import {
   type Clock,
   CodedError,
   Counter,
-  type Entrance,
+  Entrance,
+  type EntranceObserver,
   errorText,
-  Gate,
   Gauge,
   type OnRefusal,
   OverloadError,
@@ -76,6 +76,7 @@ export interface RemoteBackendDeps {
   /** A section of the policy in force. Throws CodedError `unavailable` while the policy is not known. */
   readonly policy?: <Name extends keyof Policy>(section: Name) => Policy[Name] | undefined;
   readonly onUse?: (permit: Permit, counts: CallerCounts) => void;
+  readonly readObserver?: EntranceObserver;
   readonly onRefusal?: OnRefusal;
   readonly clock: Clock;
   readonly registry: Registry;
@@ -84,7 +85,7 @@ export interface RemoteBackendDeps {
 export class NodeRemoteBackend implements RemoteBackend {
   readonly #deps: RemoteBackendDeps;
   readonly #features: { readonly zeroSamples: boolean; readonly typeAndUnitLabels: boolean };
-  readonly #gate: Gate;
+  readonly #reads: Entrance;
   readonly #federationErrors: Counter;
   readonly #federationWarnings: Counter;
   #lastId = 0;
@@ -95,22 +96,22 @@ export class NodeRemoteBackend implements RemoteBackend {
       zeroSamples: deps.features.includes('created-timestamp-zero-ingestion'),
       typeAndUnitLabels: deps.features.includes('type-and-unit-labels'),
     };
-    const gate = new Gate({
-      max: deps.limits.readsMax,
+    const reads = new Entrance({
+      clock: deps.clock,
+      // A stream lasts as long as its client takes, so its duration says nothing about the load.
+      capacity: { size: Number.POSITIVE_INFINITY },
+      observer: deps.readObserver,
+      entriesMax: deps.limits.readsMax,
       waitingMax: readsWaitingMax,
-      whenFull: (consumer) => {
-        deps.onRefusal?.('remote_read_queue', consumer);
-        return new CodedError('too_many_reads', 'too many remote reads are waiting, try again later');
-      },
     });
-    this.#gate = gate;
+    this.#reads = reads;
     const registers = [deps.registry];
     new Gauge({
       name: 'prometheus_remote_read_handler_queries',
       help: 'The current number of remote read queries that are either in execution or queued on the handler.',
       registers,
       collect(): void {
-        this.set(gate.size);
+        this.set(reads.inside + reads.waiting);
       },
     });
     this.#federationErrors = new Counter({
@@ -199,17 +200,26 @@ export class NodeRemoteBackend implements RemoteBackend {
     };
   }
 
-  async read(body: Uint8Array, signal: AbortSignal, permit: Permit = {}): Promise<ReadResponse> {
-    const { scope, consumer } = permit;
-    await this.#gate.enter(signal, consumer);
+  async read(
+    body: Uint8Array,
+    signal: AbortSignal,
+    permit: Permit = {},
+    client: string = permit.consumer ?? '',
+  ): Promise<ReadResponse> {
+    const { scope } = permit;
+    const ticket = await this.#reads
+      .enter({ source: client, cost: 1 }, Number.POSITIVE_INFINITY, signal)
+      .catch((error: unknown) => {
+        if (!(error instanceof OverloadError)) throw error;
+        this.#deps.onRefusal?.('remote_read_queue', client);
+        throw new CodedError('too_many_reads', 'too many remote reads are waiting, try again later');
+      });
     const id = ++this.#lastId;
     let worker: Thread | undefined;
-    let isOver = false;
     // Also runs if the client disconnects before reading anything, in which case the pieces are never iterated.
     const end = (): void => {
       if (worker !== undefined) callThread(worker, readEndCall, id).catch(() => undefined);
-      if (!isOver) this.#gate.leave(consumer);
-      isOver = true;
+      ticket.leave();
     };
     signal.addEventListener('abort', end, { once: true });
     try {

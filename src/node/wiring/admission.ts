@@ -1,5 +1,14 @@
 /** The entrances of the control thread, apart from that of queries. docs/design/admission.md gives the reasons for their sizes. */
-import { type Clock, DelayWindow, Entrance, type Logger, overloadReporter, type Registry, type WorkKind, type EntranceOptions } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  DelayWindow,
+  Entrance,
+  type EntranceOptions,
+  type Logger,
+  overloadReporter,
+  type Registry,
+  type WorkKind,
+} from '../../lib/base/index.ts';
 import { type RequestEntrances, requestCost } from '../../server/api/index.ts';
 import { bodyMemory, type MemoryPressure } from '../memory_pressure.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
@@ -21,7 +30,12 @@ export function createEntrances(
   const memory = bodyMemory(pressure);
   const options = (kind: WorkKind, targetMs: number, min: number): EntranceOptions => ({
     clock,
-    capacity: new DelayWindow({ targetMs, min, max: Math.min(16 * min, memory.bodyBytesMax / 16), ...(kind === 'writes' && { lateMs }) }),
+    capacity: new DelayWindow({
+      targetMs,
+      min,
+      max: Math.min(16 * min, memory.bodyBytesMax / 16),
+      ...(kind === 'writes' && { lateMs }),
+    }),
     observer: overloadReporter(kind, deps),
   });
   /** These may wait long for a quorum or for their client. */

@@ -1,6 +1,6 @@
 /** Wires remote write, OTLP, remote read and federation. */
 
-import { refusalReporter } from '../../lib/base/index.ts';
+import { overloadReporter, refusalReporter } from '../../lib/base/index.ts';
 import { agreedSection } from '../../services/limits/index.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
 import type { NodeApi } from '../routes/node_api.ts';
@@ -14,6 +14,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
     entrances: node.entrances,
     features,
     onUse: (permit, counts) => node.services()?.queries.usage.add(permit, counts),
+    readObserver: overloadReporter('reads', node),
     onRefusal: refusalReporter({ clock, log, registry }),
     partialResponse: flags.queryPartialResponse,
     isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,

@@ -50,13 +50,15 @@ export function encodingFor(acceptEncoding: string | string[] | undefined): stri
 }
 
 /**
- * Sends the parts in order as one body. The caller has set all headers except length and encoding. Large bodies are
+ * Sends the parts in order as one body. The caller has set all headers except length, and encoding unless the parts have one. Large bodies are
  * freed once sent: left to the garbage collector, a few of them would trigger a full collection.
  */
 export async function sendParts(reply: FastifyReply, parts: readonly Uint8Array[]): Promise<FastifyReply> {
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const name =
-    length < compressedBytesMin ? undefined : encodingFor(reply.request.headers['accept-encoding']);
+    length < compressedBytesMin || reply.hasHeader('content-encoding')
+      ? undefined
+      : encodingFor(reply.request.headers['accept-encoding']);
   const encoding = name === undefined ? undefined : encodings[name];
   if (name !== undefined) reply.header('content-encoding', name);
   if (length <= pieceBytesMax) {

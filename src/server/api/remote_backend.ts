@@ -45,7 +45,7 @@ export interface RemoteBackend {
   ): Promise<WriteResponse>;
   otlp(body: OtlpBody, signal: AbortSignal, permit: Permit, sender?: string): Promise<WriteResponse>;
   /** The snappy-compressed body as received. */
-  read(body: Uint8Array, signal: AbortSignal, permit: Permit): Promise<ReadResponse>;
+  read(body: Uint8Array, signal: AbortSignal, permit: Permit, client?: string): Promise<ReadResponse>;
   /** `accept`: the header. */
   federate(
     selectors: readonly string[],

@@ -45,7 +45,10 @@ export class DelayWindow implements Capacity {
     const slack = Math.max(-1, 1 - insideMs / (isBelowMin ? lateMs : targetMs));
     if (slack > 0 && !isNeeded && !isBelowMin) return;
     const floor = isBelowMin || insideMs > lateMs ? min * lateShareMin : min;
-    this.size = Math.max(floor, Math.min(Math.max(min, max), this.size + Math.min(cost, this.size) * slack * gain));
+    this.size = Math.max(
+      floor,
+      Math.min(Math.max(min, max), this.size + Math.min(cost, this.size) * slack * gain),
+    );
   }
 
   /** The next burst may be of a more expensive kind. */

@@ -13,6 +13,7 @@ const sourceKinds = {
   alerts: 'client',
   transfers: 'client',
   federations: 'client',
+  reads: 'client',
   scrapes: 'job',
   rules: 'rule group',
   queries: 'query',

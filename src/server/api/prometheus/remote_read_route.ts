@@ -3,8 +3,10 @@
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
 import { needs, permitOf } from '../access.ts';
+import { sendParts } from '../compression.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
+import { consumerOf } from '../request_pool.ts';
 import { clientSignal } from '../respond.ts';
 
 /** Bytes of a request, compressed. */
@@ -16,11 +18,16 @@ export function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBac
   const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
   app.post('/read', options, async (request, reply) => {
     const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
-    const response = await backend.read(body, clientSignal(request, reply), permitOf(request));
+    const response = await backend.read(
+      body,
+      clientSignal(request, reply),
+      permitOf(request),
+      consumerOf(request),
+    );
     switch (response.type) {
       case 'samples':
         reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });
-        return reply.send(response.body);
+        return sendParts(reply, [response.body]);
       case 'chunks':
         return reply
           .header('content-type', chunksType)

@@ -329,13 +329,21 @@ export class HeadStore {
   }
 
   /** As `holds`, but a series' ascending samples share one read. `endAppends` has to follow. */
-  holdsResent(ref: number, timeMs: number, values: Float64Array, index: number, histogram: FloatHistogram | null): boolean {
+  holdsResent(
+    ref: number,
+    timeMs: number,
+    values: Float64Array,
+    index: number,
+    histogram: FloatHistogram | null,
+  ): boolean {
     const slot = this.#index.series.slotOf(ref);
     if (slot < 0) return false;
     if (values !== this.#values) this.#lookAt(values);
     const newestMs = this.#index.series.page(slot).newestMs(slot & pageMask);
     this.#outOfOrder.seek(slot, timeMs, Math.max(timeMs, newestMs));
-    return histogram === null ? this.#outOfOrder.has(this.#words, index * 2, null) : this.#outOfOrder.has(zeroWords, 0, histogram);
+    return histogram === null
+      ? this.#outOfOrder.has(this.#words, index * 2, null)
+      : this.#outOfOrder.has(zeroWords, 0, histogram);
   }
 
   hasSampleUpTo(ref: number, timeMs: number): boolean {

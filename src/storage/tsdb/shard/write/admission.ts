@@ -414,7 +414,8 @@ export class Admission {
   #isThere({ shard }: AdmitPlace, batch: WriteBatch, refs: Int32Array, i: number): boolean {
     const series = batch.refs[i] as number;
     let ref = refs[series] as number;
-    if (ref < 0 || !this.#head.isOf(ref, shard)) ref = this.#head.find(shard, batch.series.at(series) as Labels);
+    if (ref < 0 || !this.#head.isOf(ref, shard))
+      ref = this.#head.find(shard, batch.series.at(series) as Labels);
     const histogram = batch.histograms?.at(i) ?? null;
     return ref >= 0 && this.#head.holdsResent(ref, batch.timestamps[i] as number, batch.values, i, histogram);
   }
