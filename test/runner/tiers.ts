@@ -64,6 +64,7 @@ const parts = {
 
 const core = [
   'test/simulation/**',
+  'test/stress/durability/stores.test.ts',
   'test/compatibility/conformance/*',
   'test/compatibility/upgrade/{held_data,released_data,split_data}.test.ts',
   ...Object.values(parts),
@@ -76,6 +77,7 @@ const computing = [
   'test/{runner,simulation,tidy}/**',
   'test/compatibility/conformance/*',
   'test/e2e/access/routes.test.ts',
+  'test/stress/durability/stores.test.ts',
   'test/stress/fuzz/promql/*',
   'test/compatibility/upgrade/released_data.test.ts',
 ];

@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import type { ClassicLevel } from 'classic-level';
 import { errorText } from '../../lib/base/index.ts';
-import { CommitCounter, openCommitMark, probeWrite } from '../../lib/disk/index.ts';
+import { CommitCounter, logSyncer, openCommitMark, probeWrite } from '../../lib/disk/index.ts';
 
 export type Store = ClassicLevel<string, Uint8Array>;
 export type Operation =
@@ -21,12 +21,14 @@ export class ControlWriter {
   failure: string | undefined;
   readonly #store: Store;
   readonly #counter: CommitCounter;
+  readonly #syncLogs: () => Promise<void>;
   readonly #unwritten = new Map<string, Operation>();
   #last: Promise<void> = Promise.resolve();
 
   private constructor(store: Store, counter: CommitCounter) {
     this.#store = store;
     this.#counter = counter;
+    this.#syncLogs = logSyncer(store.location);
   }
 
   static async open(store: Store): Promise<ControlWriter> {
@@ -66,7 +68,9 @@ export class ControlWriter {
 
   async #flush(): Promise<void> {
     await this.#counter.commit((_, value) =>
-      this.#store.batch([...this.#unwritten.values(), { type: 'put', key: stampKey, value }], { sync: true }),
+      this.#store
+        .batch([...this.#unwritten.values(), { type: 'put', key: stampKey, value }], { sync: true })
+        .then(this.#syncLogs),
     );
     this.#unwritten.clear();
     this.failure = undefined;

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync } from 'node:fs';
 import { chmod, copyFile, link, mkdir, open, readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
 export const hasCode = (error: unknown, code: string): boolean =>
   (error as NodeJS.ErrnoException | undefined)?.code === code;
@@ -16,12 +16,19 @@ export async function unlessMissing<T>(operation: Promise<T>): Promise<T | undef
   }
 }
 
+/** Creates the missing directories of a path, and syncs their names. */
+export async function createDirectory(path: string): Promise<void> {
+  const first = await mkdir(resolve(path), { recursive: true });
+  for (let made = resolve(path); first !== undefined && made.length >= first.length; made = dirname(made))
+    await syncDirectory(dirname(made));
+}
+
 /** Durable when it resolves; a crash leaves the old contents or the new. Creates the directory. */
 export async function replaceFile(
   path: string,
   contents: string | Uint8Array | AsyncIterable<string>,
 ): Promise<void> {
-  await mkdir(dirname(path), { recursive: true });
+  await createDirectory(dirname(path));
   await writeFile(`${path}.new`, contents, { flush: true });
   await rename(`${path}.new`, path);
   await syncDirectory(dirname(path));
@@ -32,7 +39,7 @@ export async function replaceFile(
  * because that is how a Kubernetes volume with `fsGroup` is shared between user IDs.
  */
 export async function privateDirectory(path: string): Promise<void> {
-  await mkdir(path, { recursive: true });
+  await createDirectory(path);
   const { mode } = await stat(path);
   const closed = mode & 0o020 ? 0o007 : 0o077;
   if (mode & closed) await chmod(path, mode & 0o7777 & ~closed);

@@ -13,6 +13,7 @@ export { DiskFileTree, type FileTree } from './file_tree.ts';
 export {
   cloneDatabase,
   compactTime,
+  createDirectory,
   hasCode,
   linkOrCopy,
   privateDirectory,
@@ -23,6 +24,7 @@ export {
   syncDirectorySync,
   unlessMissing,
 } from './files.ts';
+export { logSyncer } from './log_syncer.ts';
 export { readRange } from './open_files.ts';
 export { inReadSlot } from './read_slots.ts';
 export type { KeySpan, TableDamage, TableInfo } from './table_file.ts';

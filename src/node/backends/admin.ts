@@ -3,12 +3,12 @@
  * the nodes where it failed.
  */
 
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LocalWorkers } from '../../actors/index.ts';
 import { type ClusterParts, dataNodes, shardsMax } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText, type Random } from '../../lib/base/index.ts';
 import { type Calls, type ControlCall, callThread, controlCall } from '../../lib/calls/index.ts';
+import { createDirectory } from '../../lib/disk/index.ts';
 import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import { bucketActionCall, storeActionCall } from '../../storage/bucket/index.ts';
 import { workerOfShard } from '../../storage/shards/index.ts';
@@ -46,7 +46,7 @@ export class Admin {
     });
     calls.handle(snapshotCall, async ({ name }) => {
       assertAdminAllowed(isAdminAllowed);
-      const path = this.#newSnapshot(name);
+      const path = await this.#newSnapshot(name);
       await workers.all(storeActionCall, { type: 'snapshot', path });
       copyIdentity(dataPath, path);
     });
@@ -91,11 +91,11 @@ export class Admin {
     return callThread(worker, transferCall, payload, { deadlineMs: requestDeadlineMs });
   }
 
-  #newSnapshot(name: string): string {
+  async #newSnapshot(name: string): Promise<string> {
     if (!/^[\w-]+$/.test(name)) throw new CodedError('bad_data', 'invalid snapshot name');
     const path = join(this.#deps.dataPath, snapshotsFolder, name);
     try {
-      mkdirSync(path, { recursive: true });
+      await createDirectory(path);
     } catch (error) {
       const reason = `create snapshot directory: ${errorText(error)}`;
       throw new CodedError('internal', reason, { cause: error });

@@ -3,19 +3,10 @@
  * a directory of another node or cluster is refused rather than misread.
  */
 import { randomBytes } from 'node:crypto';
-import {
-  copyFileSync,
-  existsSync,
-  linkSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CodedError, errorText } from '../../lib/base/index.ts';
-import { syncDirectorySync } from '../../lib/disk/index.ts';
+import { hasCode, syncDirectorySync } from '../../lib/disk/index.ts';
 import type { StoreLayout } from '../../storage/shards/index.ts';
 import type { EngineName } from '../../storage/tsdb/index.ts';
 
@@ -101,7 +92,14 @@ function checkSame(identity: NodeIdentity, settings: BootstrapSettings, file: st
 /** Node's recursive mkdir loops forever if an existing directory does not allow children. */
 function makeDirectory(path: string): void {
   if (existsSync(path)) return;
-  mkdirSync(path, { recursive: !existsSync(dirname(path)) });
+  makeDirectory(dirname(path));
+  // Another node may be creating the same parent.
+  try {
+    mkdirSync(path);
+  } catch (error) {
+    if (!hasCode(error, 'EEXIST')) throw error;
+  }
+  syncDirectorySync(dirname(path));
 }
 
 /** Whether a Prometheus has kept its data there, which a node leaves alone and does not read. */
@@ -168,7 +166,8 @@ export function layoutOf(
 /** Makes a snapshot directory startable as a node. Must be written last. */
 export function copyIdentity(from: string, to: string): void {
   try {
-    copyFileSync(join(from, identityFile), join(to, identityFile));
+    writeFileSync(join(to, identityFile), readFileSync(join(from, identityFile)), { flush: true });
+    syncDirectorySync(to);
   } catch (error) {
     throw dataError(`cannot write ${identityFile} to ${to}: ${errorText(error)}`, error);
   }

@@ -1,8 +1,14 @@
 /** Objects as files below a directory, which is created with the first one. */
 import { randomUUID } from 'node:crypto';
-import { mkdir, open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { privateDirectory, readRange, syncDirectory, unlessMissing } from '../../lib/disk/index.ts';
+import {
+  createDirectory,
+  privateDirectory,
+  readRange,
+  syncDirectory,
+  unlessMissing,
+} from '../../lib/disk/index.ts';
 import type { Bucket, StoredObject } from './object_store.ts';
 
 export class DirectoryStore implements Bucket {
@@ -21,7 +27,7 @@ export class DirectoryStore implements Bucket {
 
   async put(key: string, bytes: Uint8Array): Promise<void> {
     const path = resolve(this.location, key);
-    const created = await mkdir(dirname(path), { recursive: true });
+    await createDirectory(dirname(path));
     // Two backups may write the same block at once.
     const temporary = `${path}.${randomUUID()}.tmp`;
     try {
@@ -31,12 +37,7 @@ export class DirectoryStore implements Bucket {
       await rm(temporary, { force: true });
       throw new Error(`cannot write ${path}: ${(cause as Error).message}`, { cause });
     }
-    if (process.platform === 'win32') return;
-    for (let changed = path; ; changed = dirname(changed)) {
-      const parent = await open(dirname(changed));
-      await parent.sync().finally(() => parent.close());
-      if (changed === (created ?? path)) return;
-    }
+    await syncDirectory(dirname(path));
   }
 
   get(key: string): Promise<Uint8Array | undefined> {
@@ -63,7 +64,6 @@ export class DirectoryStore implements Bucket {
 
   async protect(folder: string): Promise<void> {
     await privateDirectory(join(this.location, folder));
-    await syncDirectory(this.location);
   }
 
   async close(): Promise<void> {}

@@ -6,7 +6,7 @@
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
-import { DiskFileTree, type FileTree, inReadSlot } from '../../lib/disk/index.ts';
+import { DiskFileTree, type FileTree, inReadSlot, logSyncer } from '../../lib/disk/index.ts';
 import {
   blocksPath,
   type EngineCapabilities,
@@ -60,11 +60,13 @@ export class AbstractLevelEngine implements StoreEngine {
   readonly capabilities: EngineCapabilities;
   readonly files: FileTree;
   readonly segments: SegmentFolders;
+  readonly #syncLogs: () => Promise<void>;
   readonly #database: LevelDatabase;
   readonly #extras: LevelExtras;
 
   constructor(path: string, database: LevelDatabase, extras: LevelExtras = {}) {
     this.#database = database;
+    this.#syncLogs = logSyncer(path);
     this.#extras = extras;
     this.files = new DiskFileTree(blocksPath(path));
     this.segments = segmentFolders(path);
@@ -113,6 +115,7 @@ export class AbstractLevelEngine implements StoreEngine {
 
   async write(operations: readonly KeyOperation[], sync: boolean): Promise<void> {
     await this.#database.batch([...operations], { sync });
+    if (sync) await this.#syncLogs();
   }
 
   async clear(range: KeyRange): Promise<void> {

@@ -1,8 +1,9 @@
 /** Writes a Prometheus block from series in any order. Labels wait in memory, and chunks in a file, until they are sorted. */
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, renameSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { ByteWriter } from '../../../lib/base/index.ts';
+import { syncDirectorySync } from '../../../lib/disk/index.ts';
 import { Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { chunkAt } from '../../remote/index.ts';
 import { chunkFileName } from '../block/block.ts';
@@ -123,7 +124,9 @@ export class BlockWriter {
     const file = new OutputFile(join(this.#temporary, 'meta.json'));
     file.writer().raw(Buffer.from(JSON.stringify(meta, undefined, '\t')));
     file.close();
+    for (const folder of ['chunks', '']) syncDirectorySync(join(this.#temporary, folder));
     renameSync(this.#temporary, this.#destination);
+    syncDirectorySync(dirname(this.#destination));
     return this.#destination;
   }
 
