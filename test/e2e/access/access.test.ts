@@ -9,7 +9,7 @@ import { waitMs } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { currentProgram, type TestNode } from '../../harness/node.ts';
 import type { TestNodes } from '../../harness/nodes.ts';
-import { type Headers, type LabelSet, postJson, send, silence, silences } from './requests.ts';
+import { type Headers, type LabelSet, otlp, postJson, send, silence, silences } from './requests.ts';
 import { declaredRoutes } from './routes.ts';
 import { accessFile, as, securedCluster, tokenOf, users } from './secured_cluster.ts';
 
@@ -214,16 +214,6 @@ async function checkTargetInfo(node: TestNode): Promise<void> {
   assert.deepEqual(await labelsOf(node, as('reader'), 'target_info{job=~"cart|till"}'), [
     { __name__: 'target_info', job: 'cart', namespace: 'shop', os: 'linux' },
   ]);
-}
-
-function otlp(name: string, labels: LabelSet, resource: LabelSet = {}): object {
-  const attributesOf = (given: LabelSet) =>
-    Object.entries(given).map(([key, stringValue]) => ({ key, value: { stringValue } }));
-  const dataPoints = [
-    { attributes: attributesOf(labels), timeUnixNano: `${nowSeconds}000000000`, asDouble: 1 },
-  ];
-  const scopeMetrics = [{ metrics: [{ name, gauge: { dataPoints } }] }];
-  return { resourceMetrics: [{ resource: { attributes: attributesOf(resource) }, scopeMetrics }] };
 }
 
 async function checkTenants([first, second]: [TestNode, TestNode]): Promise<void> {

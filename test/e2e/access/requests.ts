@@ -60,6 +60,14 @@ export function writeHelp(node: TestNode, headers: Headers, metric: string, help
   return send(node, '/api/v1/write', headers, { method: 'POST', body });
 }
 
+export function otlp(name: string, labels: LabelSet, resource: LabelSet = {}): object {
+  const attributesOf = (given: LabelSet) =>
+    Object.entries(given).map(([key, stringValue]) => ({ key, value: { stringValue } }));
+  const dataPoints = [{ attributes: attributesOf(labels), timeUnixNano: `${Date.now()}000000`, asDouble: 1 }];
+  const scopeMetrics = [{ metrics: [{ name, gauge: { dataPoints } }] }];
+  return { resourceMetrics: [{ resource: { attributes: attributesOf(resource) }, scopeMetrics }] };
+}
+
 /** A configuration in which `stalledQuery` waits, without using CPU, for a remote read that never responds. */
 export async function stallingConfig(context: TestContext): Promise<string> {
   const server = createServer().listen(0, '127.0.0.1');

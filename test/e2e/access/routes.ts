@@ -12,6 +12,7 @@ export interface DeclaredRoute {
   readonly method: string;
   readonly url: string;
   readonly access: RouteAccess | undefined;
+  readonly isRefusal: boolean;
 }
 
 export async function declaredRoutes(): Promise<DeclaredRoute[]> {
@@ -19,9 +20,14 @@ export async function declaredRoutes(): Promise<DeclaredRoute[]> {
   const listeners: DeclaredRoute['listener'][] = ['main', 'alertmanager', 'pushgateway'];
   const onServer = (message: unknown): void => {
     const listener = listeners.shift() ?? 'main';
-    (message as { fastify: FastifyInstance }).fastify.addHook('onRoute', ({ method, url, config }) => {
-      for (const one of [method].flat()) routes.push({ listener, method: one, url, access: config?.access });
-    });
+    (message as { fastify: FastifyInstance }).fastify.addHook(
+      'onRoute',
+      ({ method, url, config, onRequest }) => {
+        const isRefusal = config?.access?.role === 'anyone' && onRequest !== undefined;
+        for (const one of [method].flat())
+          routes.push({ listener, method: one, url, access: config?.access, isRefusal });
+      },
+    );
   };
   const environment = {
     TORCHRING_WEB_LISTEN_ADDRESS: '127.0.0.1:0',
@@ -44,3 +50,9 @@ export async function declaredRoutes(): Promise<DeclaredRoute[]> {
   await server.close();
   return routes;
 }
+
+/** Without the routes that only refuse a method, and the methods that carry no data. */
+export const servingRoutes = async (): Promise<DeclaredRoute[]> =>
+  (await declaredRoutes()).filter(
+    ({ method, isRefusal }) => !isRefusal && /^(GET|POST|PUT|DELETE)$/.test(method),
+  );

@@ -29,6 +29,7 @@ export function accessFile(entries: Readonly<Record<string, string>>, more = '')
 export async function securedCluster(
   context: TestContext,
   prepare: (nodes: TestNodes) => readonly string[] = () => [],
+  flagsOfFirst: readonly string[] = [],
 ): Promise<{ nodes: TestNodes; members: [TestNode, TestNode] }> {
   const nodes = new TestNodes(context);
   const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
@@ -45,7 +46,11 @@ export async function securedCluster(
     ...prepare(nodes),
   ];
   const start = (at: number): Promise<TestNode> =>
-    nodes.start({ name: `n${at}`, flags: [...flags, ...memberFlags(addresses, at)], headers: as('root') });
+    nodes.start({
+      name: `n${at}`,
+      flags: [...flags, ...memberFlags(addresses, at), ...(at === 0 ? flagsOfFirst : [])],
+      headers: as('root'),
+    });
   const members = await Promise.all([start(0), start(1)]);
   for (const node of members) {
     await node.waitFor('the policy and the shards', async () => {
