@@ -11,8 +11,10 @@ export interface Edit {
 export interface Mutation {
   readonly name: string;
   readonly edits: readonly Edit[];
-  /** A simulator test that has to fail, in place of random histories, which rarely have the timing that it takes. */
+  /** A test file that has to fail, in place of random histories, which rarely have the timing that it takes. */
   readonly test?: string;
+  /** A pattern that selects tests of that file. */
+  readonly testName?: string;
 }
 
 const core = 'raft/raft_core.ts';

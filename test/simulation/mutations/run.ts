@@ -1,7 +1,6 @@
 /**
- * npm run test:mutations -- [--seeds N] [--only TEXT]: breaks a copy of the product in one place after the other, and
- * shows after how many seeds the simulator notices. Fails when it doesn't notice within N, or when a mutation no longer
- * fits the source.
+ * npm run test:mutations -- [--seeds N] [--only PATTERN]: breaks a copy of the product in one place after the other, and
+ * requires its test, or one of N seeds of a simulator, to fail. That test or seed must pass without the mutation.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -10,10 +9,10 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { dataMutations } from './data_mutations.ts';
 import { type Mutation, mutations } from './mutations.ts';
+import { testedMutations } from './tested_mutations.ts';
 
 const { values } = parseArgs({
-  // The rarest fault, a forgotten vote, takes about 2,000 seeds to show.
-  options: { seeds: { type: 'string', default: '5000' }, only: { type: 'string', default: '' } },
+  options: { seeds: { type: 'string' }, only: { type: 'string', default: '' } },
 });
 const root = join(import.meta.dirname, '../../..');
 const controlPlane = ['test/simulation/run.ts', '--storage=0', '--actors=0'];
@@ -21,55 +20,87 @@ const wholeNodes = ['test/simulation/nodes/run.ts', '--rounds=2'];
 
 function copyTree(): string {
   const copy = mkdtempSync(join(tmpdir(), 'torchring-mutations-'));
-  for (const path of ['package.json', 'src', 'proto/gen', 'test']) {
+  for (const path of [
+    'package.json',
+    'package-lock.json',
+    'LICENSE',
+    'bin',
+    'build',
+    'deploy',
+    'src',
+    'proto',
+    'test',
+  ]) {
     cpSync(join(root, path), join(copy, path), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
   return copy;
 }
 
-/** Undefined when the simulator noticed; else what is wrong. */
-function miss(copy: string, mutation: Mutation): string | undefined {
+const run = (cwd: string, words: readonly string[]) =>
+  spawnSync(process.execPath, words, { cwd, encoding: 'utf8', maxBuffer: 2 ** 28 });
+
+function runMutated(copy: string, { edits }: Mutation, words: readonly string[]): ReturnType<typeof run> {
   const originals = new Map<string, string>();
   try {
-    for (const { file, find, replace } of mutation.edits) {
+    for (const { file, find, replace } of edits) {
       const path = join(copy, 'src/cluster', file);
       const text = readFileSync(path, 'utf8');
-      if (text.split(find).length !== 2) return `${file} does not have exactly one: ${find}`;
+      if (text.split(find).length !== 2) throw new Error(`${file} does not have exactly one: ${find}`);
       if (!originals.has(path)) originals.set(path, text);
       writeFileSync(
         path,
         text.replace(find, () => replace),
       );
     }
-    if (mutation.test !== undefined) return runTest(copy, mutation.test);
-    return runSeeds(copy, dataMutations.includes(mutation) ? wholeNodes : controlPlane);
+    return run(copy, words);
   } finally {
     for (const [path, text] of originals) writeFileSync(path, text);
   }
 }
 
-function runTest(copy: string, file: string): string | undefined {
-  const { status, stdout } = spawnSync(process.execPath, ['--test', file], { cwd: copy, encoding: 'utf8' });
-  if (status === 0) return `not noticed by ${file}`;
-  if (!stdout.includes('AssertionError')) return `the run failed: ${stdout}`;
-  process.stdout.write(`  ${file} fails\n`);
+const passing = new Set<string>();
+
+function unlessItAlwaysFails(copy: string, words: readonly string[]): string | undefined {
+  const command = words.join(' ');
+  if (!passing.has(command) && run(copy, words).status !== 0)
+    return `${command} fails without the mutation too`;
+  passing.add(command);
   return undefined;
 }
 
-function runSeeds(copy: string, simulator: readonly string[]): string | undefined {
-  const words = [...simulator, '--until-failure', `--seeds=${values.seeds}`];
-  const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd: copy, encoding: 'utf8' });
-  const [, found] = /^ {2}(seed .*)$/m.exec(stdout) ?? [];
-  if (found !== undefined) process.stdout.write(`  ${found}\n`);
-  if (status === 0) return `not noticed in ${values.seeds} seeds`;
-  return found === undefined ? `the run failed: ${stderr}` : undefined;
+/** Undefined when the mutation is noticed; else what is wrong. */
+function miss(copy: string, mutation: Mutation): string | undefined {
+  const { test, testName = '.' } = mutation;
+  if (test !== undefined) {
+    const words = [`--test-name-pattern=${testName}`, test];
+    const { status, stdout, stderr } = runMutated(copy, mutation, words);
+    if (status === 0) return `not noticed by ${test}`;
+    return stdout.includes('AssertionError')
+      ? unlessItAlwaysFails(copy, words)
+      : `the run failed: ${stdout}${stderr}`;
+  }
+  // The rarest fault, a forgotten vote, takes about 2,000 seeds to show.
+  const [simulator, seedsMax] = dataMutations.includes(mutation) ? [wholeNodes, 200] : [controlPlane, 5_000];
+  const seeds = values.seeds ?? seedsMax;
+  const { status, stdout, stderr } = runMutated(copy, mutation, [
+    ...simulator,
+    '--until-failure',
+    `--seeds=${seeds}`,
+  ]);
+  const [found, seed] = /^ {2}seed (\d+).*$/m.exec(stdout) ?? [];
+  if (status === 0) return `not noticed in ${seeds} seeds`;
+  if (found === undefined) return `the run failed: ${stderr}`;
+  process.stdout.write(`${found}\n`);
+  return unlessItAlwaysFails(copy, [...simulator, `--first=${seed}`, '--seeds=1']);
 }
 
 const copy = copyTree();
 let missed = 0;
 try {
-  for (const mutation of [...mutations, ...dataMutations].filter(({ name }) => name.includes(values.only))) {
+  for (const mutation of [...mutations, ...dataMutations, ...testedMutations].filter(({ name }) =>
+    RegExp(values.only).test(name),
+  )) {
     process.stdout.write(`${mutation.name}\n`);
     const problem = miss(copy, mutation);
     if (problem === undefined) continue;

@@ -36,14 +36,17 @@ export class VirtualBucket {
     const { objects } = this;
     const request = async <T>(operation: string, key: string, run: () => T): Promise<T> => {
       await (this.#world.egress.failure(nodeId, 'bucket', process, 30_000) ?? delay(process, 0));
-      await delay(this.#world.clock, this.#world.between(1, 30));
+      await delay(this.#world.clock, this.#world.stream('bucket').between(1, 30));
       if (operation === 'get' && key === this.archivedKey) throw new ArchivedError(`${key} is archived`);
       if (operation === 'delete' && this.undeletable?.test(key))
         throw new Error(`cannot delete ${key}: HTTP 403`);
       const isLost = this.#fails() || key === this.forbiddenKey;
       const result = isLost ? undefined : run();
       if (!isLost) this.onRequest?.(nodeId, operation, key);
-      await delay(process, this.state === 'hung' ? 30_000 : this.addedDelayMs + this.#world.between(1, 30));
+      await delay(
+        process,
+        this.state === 'hung' ? 30_000 : this.addedDelayMs + this.#world.stream('bucket').between(1, 30),
+      );
       if (isLost || this.#fails()) throw new Error('HTTP 503');
       return result as T;
     };
@@ -63,6 +66,6 @@ export class VirtualBucket {
   }
 
   #fails(): boolean {
-    return this.state === 'flaky' ? this.#world.random.below(10) === 0 : this.state !== 'up';
+    return this.state === 'flaky' ? this.#world.stream('bucket').oneIn(10) : this.state !== 'up';
   }
 }

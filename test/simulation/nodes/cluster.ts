@@ -4,6 +4,7 @@ import type { NodeRole, ShardEntry, ShardTable } from '../../../src/cluster/inde
 import { delay } from '../../../src/lib/base/index.ts';
 import { type FloatHistogram, gapId, type KnownGap, type Labels } from '../../../src/lib/model/index.ts';
 import { VirtualBucket } from './bucket.ts';
+import { Causes } from './causes.ts';
 import type { VirtualConfig } from './config.ts';
 import { VirtualNetwork } from './network.ts';
 import { type NodeParts, type NodeShape, VirtualNode } from './node.ts';
@@ -45,7 +46,11 @@ export class VirtualCluster {
   readonly trace: string[] = [];
   /** The checks that failed. */
   readonly faults: string[] = [];
+  readonly causes: Causes;
+  /** The shards, by their original numbers, whose last replica a fault has destroyed. */
+  readonly destroyed: Set<number> = new Set();
   readonly shape: ClusterShape;
+  readonly #watchers = new Set<(line: string) => void>();
   readonly #parts: NodeParts;
   /** The newest committed table that any node has used. */
   table: ShardTable = { version: 0, shards: [] };
@@ -61,6 +66,7 @@ export class VirtualCluster {
     this.shape = shape;
     const world = new World(shape.seed, shape.pace);
     this.world = world;
+    this.causes = new Causes(world.clock);
     this.bucket = new VirtualBucket(world, shape.objects);
     this.network = new VirtualNetwork(world);
     this.targets = new VirtualTargets(shape.targets ?? 0, shape.scrapeIntervalMs ?? scrapeIntervalMs, {
@@ -102,6 +108,21 @@ export class VirtualCluster {
 
   note(line: string): void {
     this.trace.push(`${(this.world.clock.monotonicMs() / 1000).toFixed(3)} ${line}`);
+    for (const watcher of this.#watchers) watcher(line);
+  }
+
+  /** Calls `run` at each such line of the trace, until the returned function is called. */
+  watch(pattern: RegExp, run: () => void): () => void {
+    const watcher = (line: string): void => void (pattern.test(line) && run());
+    this.#watchers.add(watcher);
+    return () => this.#watchers.delete(watcher);
+  }
+
+  /** Call when the node loses its disk although it may be the last replica of some shards. */
+  noteDestroyed(id: string): void {
+    for (const [shard, { inSync, holders }] of this.table.shards.entries())
+      if (inSync.join() === id || holders.includes(id)) this.destroyed.add(shard % this.shape.shards);
+    this.#forkedUntilMs = Number.POSITIVE_INFINITY;
   }
 
   fault(text: string): void {
@@ -248,7 +269,8 @@ export class VirtualCluster {
     return undefined;
   }
 
-  #isSettled({ cluster }: VirtualNode): boolean {
+  #isSettled({ cluster, threads }: VirtualNode): boolean {
+    if (threads.some(({ hasEnded }) => hasEnded)) return false;
     if (cluster?.shards.table()?.version !== this.table.version || cluster.raft.isFrozen) return false;
     const settled = cluster.members
       .all()
@@ -259,7 +281,8 @@ export class VirtualCluster {
   #watchConnection(): void {
     const { clock } = this.world;
     const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.raft.isFrozen === true);
-    if (isApart || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
+    const isStalled = this.causes.has(/^(stall(?!Disk)|crashWorker|sicken)/, clock.monotonicMs());
+    if (isApart || isStalled || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
     if (this.withData.some((node) => node.wasFrozenSince(clock.monotonicMs() - lookMs)))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
     clock.after(lookMs, () => this.#watchConnection());

@@ -12,10 +12,12 @@ import { interceptedFiles, MemoryFileTree } from '../../../src/storage/tsdb/test
 import { MemoryStoreFiles } from '../../../src/storage/tsdb/testing/memory_store_files.ts';
 import { lastDeletionKey, parseRecordKey } from '../../../src/storage/tsdb/wal/keys.ts';
 import { SimDisk } from '../sim_disk.ts';
+import type { Chance } from './chance.ts';
 import { never, type VirtualProcess, type World } from './world.ts';
 
 export class VirtualDisk {
   readonly #world: World;
+  readonly #latencies: Chance;
   readonly #stores = new Map<string, MemoryDisk>();
   readonly #files = new Map<string, MemoryStoreFiles>();
   readonly bucketFiles: MemoryFileTree = new MemoryFileTree();
@@ -24,6 +26,7 @@ export class VirtualDisk {
   readonly #notes = new Map<Note, string>();
   /** No write to a store completes before this time, on the monotonic clock. */
   stalledUntilMs = 0;
+  raftLogStalledUntilMs = 0;
   /** What a scenario's flushes and moves would have written. */
   bulkBytes = 0;
   /** How much longer a synced write takes. Other writes take a fifth of that. */
@@ -31,13 +34,14 @@ export class VirtualDisk {
   /** The value that src/node/storage/power_mark.ts would find. */
   lostPowerSinceMs: number | undefined;
 
-  constructor(world: World) {
+  constructor(world: World, latencies: Chance = world.stream('disk')) {
+    this.#latencies = latencies;
     this.#world = world;
   }
 
   /** Copies the disk like a volume snapshot. */
   copy(): VirtualDisk {
-    const copy = new VirtualDisk(this.#world);
+    const copy = new VirtualDisk(this.#world, this.#latencies);
     for (const [path, store] of this.#stores) copy.#stores.set(path, store.copy());
     for (const [path, files] of this.#files) copy.#files.set(path, files.copy());
     for (const name of this.bucketFiles.names)
@@ -189,7 +193,7 @@ export class VirtualDisk {
   controlOf(process: VirtualProcess): ClusterStorage {
     const [disk, notes] = [this.#control, this.#notes];
     const write = (run: () => unknown): Promise<void> =>
-      this.#write(process, run, 0, () => this.syncMs.raftLog);
+      this.#write(process, run, this.raftLogStalledUntilMs, () => this.syncMs.raftLog);
     return {
       load: async () => disk.load(),
       persist: (persist) => write(() => disk.persist(persist)),
@@ -210,7 +214,10 @@ export class VirtualDisk {
     // In steps, so that a hanging write ends when the disk recovers.
     for (let waitedMs = 0; waitedMs < slowMs(); waitedMs += 1_000)
       await delay(process, Math.min(1_000, slowMs() - waitedMs));
-    const ms = Math.max(this.#world.between(0, this.#world.pace.diskMs), notBeforeMs - process.monotonicMs());
+    const ms = Math.max(
+      this.#latencies.between(0, this.#world.pace.diskMs),
+      notBeforeMs - process.monotonicMs(),
+    );
     if (ms > 0 || process.hasEnded) await delay(process, ms);
     await write();
   }

@@ -1,4 +1,4 @@
-/** Disks that corrupt data or fill up. The other replicas must be intact, so no other node is hurt at the same time. */
+/** Disks that corrupt data or fill up. The other replicas must be intact, so other faults begin only after the damage. */
 import { type ScrubStatus, scrubCall, startScrubCall } from '../../../src/storage/replication/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import type { VirtualNode } from './node.ts';
@@ -13,6 +13,7 @@ const whileDown =
   async (cluster, node) => {
     node.kill();
     damage(node);
+    cluster.note(`====== ${node.id} loses data`);
     await cluster.pause(cluster.world.between(0, cluster.world.oneOf([500, 500, 15_000])));
     await node.start();
     await untilRepaired(cluster, node);

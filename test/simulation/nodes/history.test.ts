@@ -75,19 +75,3 @@ test('samples that an owner without a quorum replicated are found after that own
   const flags = { 'cluster.demotion': 'false' };
   for (const seed of [2, 19]) await passed({ ...ofThree(seed, 3, 'loseAlone'), flags });
 });
-
-test('a node that becomes the only in-sync replica just after it reported a power failure records no gap', async () => {
-  await passed(drawHistory(130247));
-});
-
-test('a follower that leaves with all its data just before the report of a power failure causes no gap', async () => {
-  for (const seed of [162004, 162042]) await passed(drawHistory(seed));
-});
-
-test('scrapes that are deleted just before their target moves are not taken for missed ones', async () => {
-  await passed(drawHistory(163062));
-});
-
-test('a node that starts with a wrong clock refuses no sample before it has compared it', async () => {
-  await passed(drawHistory(163133));
-});

@@ -4,20 +4,30 @@
  * - every result without a warning, and every backup, agrees with the model (workload/model.ts);
  * - after each round every node gives such a result, and every replica agrees with the model;
  * - soon after the last round the replicas are equal, also in what was never acknowledged;
+ * - every warning and every failed query has a cause in the run (causes.ts);
  * - an outage moves about as many bytes as were missed;
  * - every scrape that a surviving node completed is stored, unless it is deleted, and no deleted one returns;
  * - a result warns of a gap only if its series missed samples (workload/outages.ts);
  * - targets have one scraper while nodes reach each other, keep their offsets, get no stale markers, and miss little.
  */
 
-import { errorText, seededRandom, shuffle } from '../../../src/lib/base/index.ts';
-import { pick } from '../../../src/lib/base/testing/pick.ts';
+import { errorText, shuffle } from '../../../src/lib/base/index.ts';
 import type { Labels } from '../../../src/lib/model/index.ts';
 import type { Series } from '../../stress/replication/client.ts';
 import { longestGap } from '../../stress/replication/target_watch.ts';
+import { type AimedFault, aim, drawAimedFault } from './aimed_faults.ts';
+import { Chance } from './chance.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { diskFaults } from './disk_faults.ts';
-import { clockFaults, hurt, type Injury, losses, moves, passingInjuries } from './injuries.ts';
+import {
+  clockFaults,
+  hurt,
+  type Injury,
+  losses,
+  moves,
+  partialInjuries,
+  passingInjuries,
+} from './injuries.ts';
 import { addBallast, watchMovedBytes } from './moved_bytes.ts';
 import type { VirtualNode } from './node.ts';
 import { type ServedScrape, scrapeIntervalMs } from './targets.ts';
@@ -29,6 +39,7 @@ import { startPair } from './workload/pairs.ts';
 import { checkQuery, checkReplicas, queryKinds } from './workload/results.ts';
 import { startCapped, startDeltas, startFlushes, startSenders } from './workload/senders.ts';
 import { acceptRealGaps } from './workload/warnings.ts';
+import { drawPace } from './world.ts';
 
 export interface HistoryOptions extends ClusterShape {
   /** Default: scrapes and flushes. */
@@ -40,6 +51,8 @@ export interface HistoryOptions extends ClusterShape {
    * recovered.
    */
   readonly rounds: readonly (readonly Injury[])[];
+  /** Each may strike once in every round. */
+  readonly aimed?: readonly AimedFault[];
 }
 
 export interface HistoryResult {
@@ -56,6 +69,7 @@ const splitShardsMax = 16;
 /** After these a node lacks only what was written meanwhile. */
 const keepsData: readonly Injury[] = [
   ...passingInjuries,
+  ...partialInjuries,
   ...clockFaults,
   'cutPower',
   'fillDisk',
@@ -63,41 +77,63 @@ const keepsData: readonly Injury[] = [
   'restoreCopy',
 ];
 
+/** The other faults of a round wait until one of these has done its damage, which would otherwise hit a last replica. */
+const destructive: readonly Injury[] = [
+  ...losses,
+  'restoreCopy',
+  'loseLastReplica',
+  'loseWalTail',
+  'loseTableBlock',
+  'damageRaftLog',
+];
+/** No fault is aimed at these rounds. Each is at the limit of what the cluster tolerates until it is over. */
+const solitary: readonly Injury[] = [...clockFaults, 'recover', 'flipBit', 'loseAlone'];
+
+function drawRound(chance: Chance, { nodes, hasWitness }: ClusterShape): Injury[] {
+  const harmless = [...passingInjuries, ...partialInjuries, 'sicken'] as const;
+  if (chance.oneIn(10)) return ['restartAll'];
+  if (chance.oneIn(14)) return [chance.oneOf(clockFaults)];
+  if (nodes > 2 && chance.oneIn(8)) return [chance.oneOf(['oversleep', 'recover'] as const)];
+  if ((nodes > 2 || hasWitness) && chance.oneIn(12))
+    return chance.oneIn(2)
+      ? ['loseLastReplica']
+      : ['loseLastReplica', chance.oneOf(['cut', 'cutLink', 'stallDisk'] as const)];
+  const first = chance.oneIn(7) ? 'restoreCopy' : chance.oneOf([...harmless, ...moves, ...losses]);
+  if (chance.oneIn(2)) return [first];
+  // Shards stay fully replicated while they move, unless one of two nodes is drained.
+  const hasReplicas = first === 'join' || (first === 'drain' && nodes > 2);
+  return [first, hasReplicas && chance.oneIn(3) ? 'cutPower' : chance.oneOf(harmless)];
+}
+
 export function drawHistory(seed: number, rounds = 1): HistoryOptions {
-  const random = seededRandom(~seed);
-  const nodes = pick(random, [2, 2, 3, 3, 3, 4, 5]);
-  // A separate random sequence, so that known seeds keep their other draws.
-  const restarts = seededRandom(seed * 7919);
-  const orRestart = (injuries: Injury[]): Injury[] =>
-    restarts.below(4) === 0 ? [pick<Injury>(restarts, ['restartAll', 'restoreCopy'])] : injuries;
-  const round = (): Injury[] => {
-    if (nodes > 2 && random.below(12) === 0) return ['oversleep'];
-    if (nodes > 2 && random.below(12) === 0) return ['recover'];
-    if (random.below(10) === 0) return [pick(random, clockFaults)];
-    const first = pick(random, [...passingInjuries, ...moves, ...losses]);
-    if (losses.some((loss) => loss === first) || random.below(2) === 0) return [first];
-    // Shards stay fully replicated while they move, unless one of two nodes is drained.
-    const hasReplicas = first === 'join' || (first === 'drain' && nodes > 2);
-    return [first, hasReplicas && random.below(3) === 0 ? 'cutPower' : pick(random, passingInjuries)];
-  };
-  return {
+  const [size, faults, aims, pace] = ['size', 'faults', 'aims', 'pace'].map(
+    (name) => new Chance(seed, name),
+  ) as [Chance, Chance, Chance, Chance];
+  const nodes = size.oneOf([2, 2, 3, 3, 3, 4, 5]);
+  const shape = {
     seed,
     nodes,
-    shards: nodes > 3 ? 8 : pick(random, [4, 4, 4, 8]),
-    features: drawFeatures(random),
-    hasWitness: nodes === 2 && random.below(2) === 0,
-    copies: Math.min(nodes, pick(random, [2, 2, 2, 3])),
-    workers: pick(random, [1, 1, 1, 2]),
-    rounds: Array.from({ length: rounds }, () => orRestart(round())).flatMap((injuries) =>
-      random.below(5) === 0 ? [injuries, [pick(random, diskFaults)]] : [injuries],
+    shards: nodes > 3 ? 8 : size.oneOf([4, 4, 4, 8]),
+    hasWitness: nodes === 2 && size.oneIn(2),
+    copies: Math.min(nodes, size.oneOf([2, 2, 2, 3])),
+    workers: size.oneOf([1, 1, 1, 2]),
+  };
+  return {
+    ...shape,
+    pace: { ...drawPace(pace), threadMs: pace.oneOf([0, 0, 5, 50]) },
+    features: drawFeatures(seed),
+    liftsPolicy: size.oneIn(6),
+    rounds: Array.from({ length: rounds }, () => drawRound(faults, shape)).flatMap((injuries) =>
+      faults.oneIn(5) ? [injuries, [faults.oneOf(diskFaults)]] : [injuries],
     ),
-    liftsPolicy: random.below(6) === 0,
+    aimed: Array.from({ length: aims.oneOf([0, 0, 1, 2, 3]) }, () => drawAimedFault(aims)),
   };
 }
 
 export function runHistory({
   features = ['scrapes', 'flushes'],
   rounds,
+  aimed = [],
   ...shape
 }: HistoryOptions): Promise<HistoryResult> {
   const targets = features.includes('scrapes') ? 3 : 0;
@@ -107,7 +143,7 @@ export function runHistory({
     engine: { queryCacheBytes: 2 ** 24 },
     ...shape,
   });
-  return cluster.world.runUntil(new History(cluster, features).run(rounds, shape.liftsPolicy));
+  return cluster.world.runUntil(new History(cluster, features).run(rounds, aimed, shape.liftsPolicy));
 }
 
 class History {
@@ -121,12 +157,16 @@ class History {
     this.#operator = new Operator(this.#clients);
   }
 
-  async run(rounds: HistoryOptions['rounds'], liftsPolicy = false): Promise<HistoryResult> {
+  async run(
+    rounds: HistoryOptions['rounds'],
+    aimed: readonly AimedFault[],
+    liftsPolicy = false,
+  ): Promise<HistoryResult> {
     const [cluster, clients] = [this.#cluster, this.#clients];
     try {
       await cluster.start();
       await this.#startClients();
-      for (const injuries of rounds) await this.#round(injuries);
+      for (const injuries of rounds) await this.#round(injuries, aimed);
       await clients.stop();
       await this.#checkEqual();
       if (cluster.table.placement !== undefined) clients.count('spread jobs');
@@ -135,12 +175,12 @@ class History {
       if (this.#operator.hasHistoryPolicy && isOnTime && liftsPolicy) await this.#operator.liftPolicy();
       await checkReplicas(clients);
       await this.#checkNodes([cluster.world.oneOf(cluster.withData)], ['count', 'sum']);
-      if (clients.has('outages')) await new Outages(clients).run();
+      if (clients.has('outages')) await cluster.world.task('outages', () => new Outages(clients).run());
     } catch (error) {
       if (cluster.faults.length === 0) cluster.fault(errorText(error));
     }
     for (const node of cluster.nodes) node.kill();
-    return { violation: cluster.faults[0], trace: cluster.trace, counts: clients.counts };
+    return { violation: cluster.faults[0], trace: [...cluster.trace], counts: clients.counts };
   }
 
   async #startClients(): Promise<void> {
@@ -149,18 +189,18 @@ class History {
     // The first policy takes effect after the first table.
     await cluster.pause(2_000);
     await clients.settle();
-    await this.#operator.prepare();
-    await startSenders(clients);
+    await world.task('history', () => this.#operator.prepare());
+    await world.task('senders', () => startSenders(clients));
     await addBallast(
       cluster,
       [...cluster.table.shards.keys()].filter((shard) => shard !== clients.pastShard),
     );
     if (clients.pastShard !== undefined) startFlushes(clients, clients.pastShard);
     if (clients.has('deltas')) startDeltas(clients);
-    if (clients.has('pairs')) await startPair(clients);
-    if (clients.has('limits')) await startCapped(clients);
+    if (clients.has('pairs')) await world.task('pair', () => startPair(clients));
+    if (clients.has('limits')) await world.task('capped', () => startCapped(clients));
     await this.#operator.start();
-    clients.repeat(queryPauseMsMax, async () => {
+    clients.repeat('queries', queryPauseMsMax, async () => {
       // Not awaited, because the node may hang.
       void checkQuery(
         clients,
@@ -169,7 +209,7 @@ class History {
         clients.drawTenant(),
       );
     });
-    await cluster.pause(world.between(0, scrapeIntervalMs));
+    await cluster.pause(world.stream('rounds').between(0, scrapeIntervalMs));
     await cluster.until('all targets are scraped', () => targets.areScrapedSince(0));
   }
 
@@ -196,25 +236,43 @@ class History {
     }
   }
 
-  async #round(injuries: readonly Injury[]): Promise<void> {
+  /** Resolves with the aimed faults that struck, when all faults are over. */
+  async #injure(injuries: readonly Injury[], aimed: readonly AimedFault[]): Promise<AimedFault[]> {
+    const cluster = this.#cluster;
+    const { world } = cluster;
+    const chance = world.stream('rounds');
+    const victims = shuffle([...cluster.nodes], chance.random);
+    const damaging = injuries.findIndex((injury) => destructive.includes(injury));
+    const damaged = new Promise<void>((resolve) =>
+      damaging < 0 ? resolve() : cluster.watch(/ loses data$/, resolve),
+    );
+    const armed = damaged.then(() =>
+      aim(cluster, injuries.some((injury) => solitary.includes(injury)) ? [] : aimed),
+    );
+    await Promise.all([
+      ...injuries.map(async (injury, i) => {
+        const waitMs = chance.between(0, i === 0 ? 500 : chance.oneOf([500, 10_000, 10_000]));
+        if (i > damaging) await damaged;
+        await cluster.pause(waitMs);
+        // A slow follower may have left the in-sync set since the last round.
+        if (i === damaging && cluster.table.shards.some(({ inSync }) => inSync.length < 2))
+          await cluster.whole();
+        await hurt(cluster, victims[i] as VirtualNode, injury);
+      }),
+      this.#clients.has('splits') && world.task('splits', () => this.#split()),
+    ]);
+    // The recovery has changes of state too.
+    if (aimed.length > 0) await cluster.whole();
+    return (await armed)();
+  }
+
+  async #round(injuries: readonly Injury[], aimed: readonly AimedFault[]): Promise<void> {
     const cluster = this.#cluster;
     const { world } = cluster;
     const startMs = world.clock.nowMs();
     const checkMovedBytes = watchMovedBytes(cluster);
-    const victims = shuffle([...cluster.nodes], world.random);
-    await Promise.all([
-      ...injuries.map(async (injury, i) => {
-        await cluster.pause(world.between(0, i === 0 ? 500 : 10_000));
-        // A slow follower may have left the in-sync set since the last round.
-        if (
-          losses.some((loss) => loss === injury) &&
-          cluster.table.shards.some(({ inSync }) => inSync.length < 2)
-        )
-          await cluster.whole();
-        await hurt(cluster, victims[i] as VirtualNode, injury);
-      }),
-      this.#clients.has('splits') && this.#split(),
-    ]);
+    const struck = await this.#injure(injuries, aimed);
+    for (const { action } of struck) this.#clients.count(`aimed ${action}`);
     const repairedMs = world.clock.nowMs();
     await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(repairedMs));
     await this.#clients.settle();
@@ -224,7 +282,9 @@ class History {
     await this.#checkNodes(cluster.withData, [world.oneOf(queryKinds)]);
     await checkReplicas(this.#clients);
     if (cluster.targets.count === 0) return;
-    if (injuries.length === 1 && injuries[0] !== 'restartAll') await this.#checkScrapes(startMs);
+    const slower: readonly Injury[] = ['restartAll', 'loseLastReplica', ...partialInjuries];
+    if (injuries.length + struck.length === 1 && !injuries.some((injury) => slower.includes(injury)))
+      await this.#checkScrapes(startMs);
     // A wrong clock shifts the timestamps, and a full disk refuses scrapes.
     const mayLose: readonly Injury[] = [...clockFaults, ...diskFaults];
     if (!injuries.some((injury) => mayLose.includes(injury))) await this.#checkStored(startMs);
@@ -280,7 +340,12 @@ class History {
         !by.process.hasEnded && startMs >= sinceMs && startMs <= untilMs;
       const [lost] = targets
         .unstored(series ?? [])
-        .filter((one) => isOwed(one) && !targets.mayBeDeleted(one));
+        .filter(
+          (one) =>
+            isOwed(one) &&
+            !targets.mayBeDeleted(one) &&
+            !this.#clients.losses.some(({ toMs }) => one.startMs <= toMs),
+        );
       if (series !== undefined && lost !== undefined && world.clock.nowMs() > untilMs + agreeMs)
         this.#cluster.fault(
           `the scrape of ${lost.instance} by ${lost.by.id}, ${lost.startMs - sinceMs} ms into the round, is lost`,

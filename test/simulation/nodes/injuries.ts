@@ -5,23 +5,27 @@ import { shuffle } from '../../../src/lib/base/index.ts';
 import type { VirtualCluster } from './cluster.ts';
 import { type diskFaults, injureDisk } from './disk_faults.ts';
 import type { VirtualNode } from './node.ts';
+import { sicknesses } from './sicknesses.ts';
 import { scrapeIntervalMs } from './targets.ts';
 
 /** These destroy no stored data, so any number of them may coincide. */
 export const passingInjuries = ['kill', 'restart', 'pause', 'stallDisk', 'cut', 'cutLink', 'split'] as const;
+/** The same, but the node stays up and may look healthy. */
+export const partialInjuries = ['sicken', 'crashWorker', 'deafen'] as const;
 export const moves = ['join', 'drain'] as const;
-/** These destroy data that another replica must still have, so no other node is injured meanwhile. */
+/** These destroy data that another replica must still have, so other faults begin only after the loss. */
 export const losses = ['cutPower', 'loseDisk'] as const;
 export const clockFaults = ['stepClock', 'startWithWrongClock'] as const;
 /** The largest is beyond the nodes' retention time of 100 years. */
 const clockOffsetsMs = [-86_400_000, -3_600_000, -31_000, 47_000, 7_200_000, 101 * 365 * 86_400_000];
 export type Injury =
   | (typeof passingInjuries | typeof moves | typeof losses | typeof diskFaults)[number]
-  | (typeof clockFaults)[number]
+  | (typeof clockFaults | typeof partialInjuries)[number]
   | 'oversleep'
   | 'restartAll'
   | 'restoreCopy'
   | 'recover'
+  | 'loseLastReplica'
   | 'loseAlone';
 
 type Injure = (cluster: VirtualCluster, node: VirtualNode) => Promise<void>;
@@ -89,6 +93,46 @@ const injure: Readonly<Record<Injury, Injure>> = {
   restart: away((node) => node.stop()),
   cutPower: away((node) => node.cutPower()),
   loseDisk: away((node) => node.loseDisk()),
+  /** Needs three voters. A node loses its disk while the other replica of one of its shards is down. */
+  loseLastReplica: async (cluster) => {
+    const shard = cluster.world.random.below(cluster.shape.shards);
+    const inSync = (): readonly string[] => cluster.table.shards[shard]?.inSync ?? [];
+    const down = cluster.node(cluster.world.oneOf(inSync()));
+    down.kill();
+    await cluster.until(`${down.id} is out of sync`, () => !inSync().includes(down.id));
+    await awhile(cluster);
+    const node = cluster.node(cluster.world.oneOf(inSync()));
+    // No other node can know what this one has acknowledged without a quorum.
+    await cluster.until(
+      `${node.id} has a quorum`,
+      () => !node.wasFrozenSince(cluster.world.clock.monotonicMs() - 5_000),
+    );
+    cluster.noteDestroyed(node.id);
+    node.loseDisk();
+    await Promise.all([down, node].map((one) => awhile(cluster).then(() => one.start())));
+  },
+  sicken: async (cluster, node) => {
+    const { world, nodes } = cluster;
+    const [name, { severities, infect }] = world.oneOf(
+      Object.entries(sicknesses).filter(([one]) => one !== 'worker' || !node.isWitness),
+    );
+    const severity = world.oneOf(severities);
+    cluster.note(`${name} of severity ${severity}`);
+    const heal = infect(cluster, node, severity, world.oneOf(nodes.filter((one) => one !== node)));
+    await awhile(cluster);
+    heal();
+  },
+  crashWorker: async (cluster, node) => {
+    for (let left = cluster.world.oneOf([1, 1, 3]); left > 0; left--) {
+      node.crashWorker(cluster.world.random.below(node.threads.length));
+      await cluster.pause(cluster.world.between(300, 3_000));
+    }
+  },
+  deafen: async (cluster, { id }) => {
+    cluster.network.deafen(id);
+    await awhile(cluster);
+    cluster.network.mend(id);
+  },
   /** The copy is a snapshot of the running or the stopped node. Often the node is back before it is missed. */
   restoreCopy: async (cluster, node) => {
     const isStopped = cluster.world.random.below(2) === 0;
@@ -99,8 +143,7 @@ const injure: Readonly<Record<Injury, Injure>> = {
     await cluster.whole();
     await awhile(cluster);
     await cluster.whole();
-    node.kill();
-    node.disk = copy;
+    node.loseDisk(copy);
     await cluster.pause(cluster.world.between(0, cluster.world.oneOf([500, 15_000])));
     await node.start();
   },
@@ -208,5 +251,8 @@ const injure: Readonly<Record<Injury, Injure>> = {
 
 export function hurt(cluster: VirtualCluster, node: VirtualNode, injury: Injury): Promise<void> {
   cluster.note(`====== ${injury} ${node.id}`);
-  return injure[injury](cluster, node);
+  return cluster.causes.during(
+    injury,
+    cluster.world.task(injury, () => injure[injury](cluster, node)),
+  );
 }

@@ -55,7 +55,8 @@ export class LinkFaults {
   }
 
   #carry(link: string, bytes: number, done: () => void): void {
-    const { clock, random } = this.#world;
+    const { clock } = this.#world;
+    const { random } = this.#world.stream(`loss ${link}`);
     const fault = this.#faults.get(link);
     if (fault === undefined) done();
     else if (bytes > (fault.packetBytesMax ?? bytes)) this.#onHealed.push(done);

@@ -54,8 +54,8 @@ export class VirtualNetwork {
 
   /** `arrive` runs at the receiver's machine, whatever has become of its process. One may overtake another. */
   send(from: Host, to: Host, arrive: () => void): void {
-    const isSlow = this.#world.random.below(50) === 0;
-    this.#world.clock.after(this.#world.between(0.2, isSlow ? this.#world.pace.lateMs : 3), () => {
+    const chance = this.#world.stream(`link ${from.id} ${to.id}`);
+    this.#world.clock.after(chance.between(0.2, chance.oneIn(50) ? this.#world.pace.lateMs : 3), () => {
       if (this.#connects(from.id, to.id)) arrive();
       else this.#held.push(() => from.process.hasEnded || this.send(from, to, arrive));
     });

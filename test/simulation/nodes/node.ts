@@ -68,6 +68,7 @@ interface Life {
   readonly services: NodeServices;
   readonly transfer: ReturnType<typeof transferBackend>;
   readonly remote: RemoteBackend;
+  readonly restartWorker: (index: number) => Promise<void>;
   readonly stop: () => Promise<void>;
 }
 
@@ -125,7 +126,7 @@ export class VirtualNode {
     this.#settings = { ...settingsOf(options, this.isWitness ? 0 : workers), ...engine };
     this.#config = config;
     this.#parts = parts;
-    this.disk = new VirtualDisk(parts.world);
+    this.disk = this.#newDisk();
   }
 
   get isWitness(): boolean {
@@ -166,7 +167,7 @@ export class VirtualNode {
   async start(replayMs = 0): Promise<void> {
     const { world, transports, targets } = this.#parts;
     const clock = new VirtualProcess(world, () => this.clockOffsetMs);
-    const deps = { clock, random: seededRandom(world.random.below(2 ** 31)), log: this.#logger() };
+    const deps = { clock, random: this.#newRandom(), log: this.#logger() };
     const { layout } = this.#settings;
     const registry = new Registry();
     const flags = virtualFlags(this.#options, this.#config);
@@ -201,7 +202,7 @@ export class VirtualNode {
     });
     const take = (bytes: number): Promise<void> => {
       world.bytes.moved += bytes;
-      return delay(clock, world.between(0, world.pace.copyMs));
+      return delay(clock, world.stream(`copies ${this.id}`).between(0, world.pace.copyMs));
     };
     const services = startServices({
       ...context,
@@ -226,8 +227,17 @@ export class VirtualNode {
       await cluster.leave();
       await Promise.all(stops.map((stopWorker) => stopWorker()));
     };
-    this.#life = { process: clock, cluster, workers, services, transfer, remote, stop };
+    const restartWorker = async (index: number): Promise<void> => {
+      stops[index] = await this.#startWorker(index, system, workers, deps);
+      services.applier.tellAll(workers.get(index));
+    };
+    this.#life = { process: clock, cluster, workers, services, transfer, remote, restartWorker, stop };
+    this.#parts.log(`${this.id} starts`);
     if (this.#config !== files) await this.reload({});
+  }
+
+  #newRandom(): Random {
+    return seededRandom(this.#parts.world.stream(`threads of ${this.id}`).random.below(2 ** 31));
   }
 
   async #startWorker(
@@ -238,18 +248,14 @@ export class VirtualNode {
   ): Promise<() => Promise<void>> {
     const { world, lines, targets } = this.#parts;
     const host = { id: this.id, process: deps.clock.startThread() };
-    this.threads[index] = host.process;
     const openPorts: OpenPorts = () => virtualPorts(world, host.process);
     const { port1: here, port2: there } = virtualPorts(world, deps.clock, host.process);
-    workers.set(
-      index,
-      connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
-    );
     const flags = virtualFlags(this.#options, this.#config);
     const ofFlags = { bucket: bucketSettings(flags), minInSync: flags.clusterMinInSync };
-    return startWorker(index, { ...this.#settings, ...ofFlags }, there, {
+    const stop: () => Promise<void> = await startWorker(index, { ...this.#settings, ...ofFlags }, there, {
       ...deps,
       clock: host.process,
+      random: this.#newRandom(),
       use: this.#useOf(host.process),
       openEngine: this.disk.engineOf(host.process),
       bucketAccess: {
@@ -257,24 +263,30 @@ export class VirtualNode {
         files: this.disk.bucketFilesOf(host.process),
       },
       storeFiles: (path) => this.disk.filesOf(path),
-      // The product restarts one worker; a virtual process can only end as a whole.
-      onRepairNeeded: () => {
-        if (host.process.hasEnded) return;
-        this.kill();
-        void this.start();
-      },
+      onRepairNeeded: () => void stop().finally(() => host.process.hasEnded || this.crashWorker(index)),
       openPorts,
       openListener: async (_, listener) => lines.open(host, listener),
       createClient: async () => targets.clientOf(host, world.egress),
     });
+    await new Promise<void>((resolve) => deps.clock.enter(resolve));
+    this.threads[index] = host.process;
+    workers.set(
+      index,
+      connectThread(system, here, `worker-${index}`).remoteRef<WorkerMessage>(`/${workerName}`),
+    );
+    return () =>
+      new Promise((resolve, reject) => {
+        if (host.process.hasEnded) resolve();
+        host.process.enter(() => void stop().then(resolve, reject));
+      });
   }
 
   #notifier(clock: VirtualProcess): ClusterContext['notify'] {
-    const { world } = this.#parts;
+    const chance = this.#parts.world.stream('receivers');
     return async (request, signal) => {
-      await delay(clock, world.between(1, 20));
+      await delay(clock, chance.between(1, 20));
       this.#config.onNotification?.(this.id, request);
-      return delay(clock, this.#config.notificationMs ?? world.between(1, 200), signal).then(
+      return delay(clock, this.#config.notificationMs ?? chance.between(1, 200), signal).then(
         () => undefined,
         () => ({ reason: 'contextCanceled', message: 'cancelled' }),
       );
@@ -292,6 +304,7 @@ export class VirtualNode {
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
     const onFrozen = (isFrozen: boolean): void => {
+      this.#parts.log(`${this.id} ${isFrozen ? 'loses' : 'regains'} the quorum`);
       if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
       tell();
     };
@@ -321,6 +334,16 @@ export class VirtualNode {
     this.#life = undefined;
   }
 
+  /** Ends one worker, and starts another after `downMs`, as src/node/worker/worker_threads.ts does. */
+  crashWorker(index: number, downMs = 200): void {
+    const [life, thread] = [this.#life, this.threads[index]];
+    if (life === undefined || thread === undefined || thread.hasEnded) return;
+    thread.end();
+    for (const port of thread.ports) port.close();
+    life.process.enter(() => life.workers.set(index, undefined));
+    life.process.after(downMs, () => void (this.#life === life && life.restartWorker(index)));
+  }
+
   killContainer(): void {
     if (this.#life !== undefined) this.#life.process.hasLostAddress = true;
     this.kill();
@@ -330,6 +353,7 @@ export class VirtualNode {
     if (this.#life !== undefined) this.#life.process.hasLostPower = true;
     this.kill();
     this.disk.cutPower();
+    this.#parts.log(`====== ${this.id} loses data`);
   }
 
   /** A clean stop. The node takes no requests meanwhile. */
@@ -348,9 +372,15 @@ export class VirtualNode {
     this.#life?.process.resume();
   }
 
-  loseDisk(): void {
+  loseDisk(replacement: VirtualDisk = this.#newDisk()): void {
     this.kill();
-    this.disk = new VirtualDisk(this.#parts.world);
+    this.disk = replacement;
+    this.#parts.log(`====== ${this.id} loses data`);
+  }
+
+  #newDisk(): VirtualDisk {
+    const { world } = this.#parts;
+    return new VirtualDisk(world, world.stream(`disk ${this.id}`));
   }
 
   #logger(): Logger {

@@ -14,12 +14,21 @@ class VirtualPort {
   /** Events wait until the port has a message listener. */
   readonly #events: (readonly [event: string, value?: unknown])[] = [];
   #other: VirtualPort | undefined;
+  /** A slow message holds up those behind it. */
+  #isDelayed = false;
 
   constructor(world: World, process: VirtualProcess, other?: VirtualPort) {
     this.#world = world;
     this.#process = process;
     this.#other = other;
+    process.ports.add(this);
     if (other !== undefined) other.#other = this;
+  }
+
+  #moveTo(thread: VirtualProcess): void {
+    this.#process.ports.delete(this);
+    this.#process = thread;
+    thread.ports.add(this);
   }
 
   postMessage(value: unknown, transfer: readonly unknown[] = []): void {
@@ -28,8 +37,11 @@ class VirtualPort {
     const bytes = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
     const clone = structuredClone(value, { transfer: buffers });
     if (Array.isArray(clone)) this.#world.onActorFrames?.(clone);
-    if (this.#other === undefined) return;
-    for (const port of ports) port.#process = this.#other.#process;
+    if (this.#other === undefined) {
+      for (const port of ports) port.close();
+      return;
+    }
+    for (const port of ports) port.#moveTo(this.#other.#process);
     const receiver = this.#other.#process;
     receiver.enter(() => receiver.receive(bytes));
     this.#other.#emit('message', ports.length > 0 ? withPorts(clone, ports) : clone);
@@ -45,19 +57,29 @@ class VirtualPort {
     if (other === undefined) return;
     this.#other = undefined;
     other.#other = undefined;
+    for (const port of [this, other]) port.#process.ports.delete(port);
     other.#emit('close');
   }
 
   #emit(event: string, value?: unknown): void {
     this.#events.push([event, value]);
-    this.#deliverSoon();
+    if (this.#isDelayed) return;
+    const { threadMs = 0 } = this.#world.pace;
+    const chance = this.#world.stream('threads');
+    this.#isDelayed = threadMs > 0 && chance.oneIn(20);
+    if (this.#isDelayed)
+      this.#world.clock.after(chance.between(0, threadMs), () => {
+        this.#isDelayed = false;
+        this.#deliverSoon();
+      });
+    else this.#deliverSoon();
   }
 
   #deliverSoon(): void {
     this.#world.note();
     queueMicrotask(() =>
       this.#process.enter(() => {
-        if (!this.#listeners.has('message')) return;
+        if (this.#isDelayed || !this.#listeners.has('message')) return;
         for (const [event, value] of this.#events.splice(0)) this.#listeners.get(event)?.(value);
       }),
     );

@@ -1,7 +1,8 @@
 /** Time, chance, and processes that share one thread with the test: each can be paused, and ends at once when it is killed. */
-import { type Clock, type Random, seededRandom, type Timer } from '../../../src/lib/base/index.ts';
-import { pick } from '../../../src/lib/base/testing/pick.ts';
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { Clock, Random, Timer } from '../../../src/lib/base/index.ts';
 import { VirtualClock } from '../../../src/lib/base/testing/virtual_clock.ts';
+import { Chance } from './chance.ts';
 import { Egress } from './egress.ts';
 
 /** Never settles: what a process that has ended waits for. */
@@ -17,13 +18,24 @@ export interface Pace {
   readonly copyMs: number;
   /** Each write to a disk. */
   readonly diskMs: number;
+  /** One message in twenty between the threads of a node. Default 0. */
+  readonly threadMs?: number;
 }
+
+export const drawPace = (chance: Chance): Pace => ({
+  lateMs: chance.oneOf([20, 200, 600]),
+  copyMs: chance.oneOf([0, 100, 1_000]),
+  diskMs: chance.oneOf([0, 0, 20, 100]),
+});
+
+const tasks = new AsyncLocalStorage<Chance>();
 
 export class World {
   readonly pace: Pace;
   readonly egress: Egress = new Egress();
   readonly clock: VirtualClock;
-  readonly random: Random;
+  readonly #seed: number;
+  readonly #streams = new Map<string, Chance>();
   /** Sent by syncs that no write waits for; and of WAL records and block files on all disks. */
   readonly bytes: { moved: number; written: number } = { moved: 0, written: 0 };
   /** Sees what the actors of a control thread and a worker send each other. */
@@ -32,17 +44,33 @@ export class World {
   #messages = 0;
 
   constructor(seed: number, pace?: Pace) {
-    this.random = seededRandom(seed);
-    this.clock = new VirtualClock(undefined, this.random);
-    this.pace = pace ?? {
-      lateMs: this.oneOf([20, 200, 600]),
-      copyMs: this.oneOf([0, 100, 1_000]),
-      diskMs: this.oneOf([0, 0, 20, 100]),
-    };
+    this.#seed = seed;
+    this.clock = new VirtualClock(undefined, this.stream('timers').random);
+    this.pace = pace ?? drawPace(this.stream('pace'));
+  }
+
+  /** Each link, disk and node has its own, so that one more message of the product does not change the faults. */
+  stream(name: string): Chance {
+    const chance = this.#streams.get(name) ?? new Chance(this.#seed, name);
+    this.#streams.set(name, chance);
+    return chance;
+  }
+
+  /** Within `run` and all that it awaits, `random`, `oneOf` and `between` draw from the stream of this name. */
+  task<T>(name: string, run: () => T): T {
+    return tasks.run(this.stream(name), run);
+  }
+
+  get #own(): Chance {
+    return tasks.getStore() ?? this.stream('scenario');
+  }
+
+  get random(): Random {
+    return this.#own.random;
   }
 
   oneOf<T>(all: readonly T[]): T {
-    return pick(this.random, all);
+    return this.#own.oneOf(all);
   }
 
   /** Something was sent that a thread has to take before time goes on. */
@@ -52,7 +80,7 @@ export class World {
 
   /** A number of milliseconds between the two. */
   between(fromMs: number, toMs: number): number {
-    return fromMs + this.random.next() * (toMs - fromMs);
+    return this.#own.between(fromMs, toMs);
   }
 
   /** Lets time pass until the promise is settled. */
@@ -87,6 +115,7 @@ export class VirtualProcess implements Clock {
   hasLostPower = false;
   /** As with a killed container: its connections are closed, and new ones get no response. */
   hasLostAddress = false;
+  readonly ports: Set<{ close(): void }> = new Set();
   cpuMs = 0;
   /** The time that each received byte takes. By default, work takes none. */
   msPerByte = 0;
@@ -157,9 +186,14 @@ export class VirtualProcess implements Clock {
 
   /** Works for so long, and takes no other event meanwhile. */
   spend(ms: number): void {
+    this.cpuMs += ms;
+    this.stall(ms);
+  }
+
+  /** The same without using the CPU. The other threads of the process go on. */
+  stall(ms: number): void {
     if (ms === 0) return;
     const untilMs = Math.max(this.#busyUntilMs, this.monotonicMs()) + ms;
-    this.cpuMs += ms;
     this.#busyUntilMs = untilMs;
     this.#backlog ??= [];
     this.#world.clock.after(untilMs - this.monotonicMs(), () => {

@@ -55,10 +55,8 @@ export class Ledger {
     return { batch: builder.finish(), acknowledge };
   }
 
-  /** The samples that a result must contain now, except those that this node has acknowledged since that time. */
-  expected(
-    but: { readonly by: string; readonly sinceMs: number } | undefined,
-  ): ReadonlyMap<string, ReadonlySet<number>> {
+  /** The samples that a result must contain now, except those that these nodes have acknowledged since those times. */
+  expected(but?: ReadonlyMap<string, number>): ReadonlyMap<string, ReadonlySet<number>> {
     const expected = new Map<string, ReadonlySet<number>>();
     for (const [instance, samples] of this.#written) {
       const times = new Set<number>();
@@ -66,7 +64,7 @@ export class Ledger {
         if (acknowledged === undefined) continue;
         const { by, atMs } = acknowledged;
         // An earlier write may also have waited until the node acknowledged it alone.
-        if (by !== but?.by || atMs < but.sinceMs) times.add(time);
+        if (atMs < (but?.get(by) ?? Number.POSITIVE_INFINITY)) times.add(time);
       }
       expected.set(instance, times);
     }

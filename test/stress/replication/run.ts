@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { enterOwnNetwork } from './network.ts';
-import { type Injury, injuries, torture } from './torture.ts';
+import { type Injury, injuries, partitions, torture } from './torture.ts';
 
 const { values } = parseArgs({
   options: {
@@ -22,9 +22,10 @@ const print = (text: string): void => void process.stdout.write(`${text}\n`);
 
 function chosenInjuries(): readonly Injury[] {
   const chosen = injuries.filter((name) => values.injury === 'all' || values.injury === name);
-  if (!chosen.includes('cut') || enterOwnNetwork()) return chosen;
+  if (!chosen.some((name) => name === 'burst' || partitions.includes(name)) || enterOwnNetwork())
+    return chosen;
   print('No network of its own is permitted here: no node is cut off.');
-  return chosen.filter((name) => name !== 'cut');
+  return chosen.filter((name) => !partitions.includes(name));
 }
 
 const chosen = chosenInjuries();

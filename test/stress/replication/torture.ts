@@ -1,21 +1,24 @@
 /**
- * Real nodes under scrapes and remote write, one of which is hurt in each round. Whatever a result without warning
+ * Real nodes under scrapes and remote write, which are hurt round after round. Whatever a result without warning
  * says has to hold every sample that was acknowledged before it was asked for, once; and after each round every node
  * has to give such a result.
  */
 import { delay, type Random, seededRandom, systemClock } from '../../../src/lib/base/index.ts';
+import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { targetCount, untilUp } from '../../e2e/node/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
 import { type ClusterResponse, cluster as clusterView } from '../../harness/api.ts';
 import { countTargets, samplesSince, write } from './client.ts';
 import { Ledger } from './ledger.ts';
-import { SeparateNetworks } from './network.ts';
+import { hasOwnNetwork, SeparateNetworks } from './network.ts';
 import { type Gap, longestGap, TargetWatch } from './target_watch.ts';
 
-/** `cut` needs a network of the test's own. */
-export const injuries = ['kill', 'pause', 'restart', 'loseDisk', 'drain', 'cut'] as const;
+/** A `deafen`ed node sends but does not receive. A `burst` is several faults within seconds of each other. */
+export const injuries = ['kill', 'pause', 'restart', 'loseDisk', 'drain', 'cut', 'deafen', 'burst'] as const;
 export type Injury = (typeof injuries)[number];
+/** These need a network of the test's own. Without one, a burst leaves them out. */
+export const partitions: readonly Injury[] = ['cut', 'deafen'];
 
 export interface TortureOptions {
   /** With the witness, if there is one. */
@@ -34,6 +37,8 @@ const watchPauseMs = 500;
 /** Generous: the machine may be busy. */
 const wholeMs = 300_000;
 const drainMs = 300_000;
+const burstFaults = 4;
+const burstPauseMsMax = 5_000;
 const copies = 2;
 /** No node may have more than this multiple of the mean number of shards or replicas. */
 const balance = 1.1;
@@ -51,9 +56,9 @@ class Torture {
   readonly #targets: TargetWatch;
   readonly #startMs = Date.now();
   readonly #stopped = new AbortController();
-  #hurt: ProcessNode | undefined;
-  /** The others can't know what this one acknowledges alone. */
-  #apart: { readonly by: string; readonly sinceMs: number } | undefined;
+  #hurt: readonly ProcessNode[] = [];
+  /** The others can't know what these nodes have acknowledged alone since then. */
+  readonly #apart = new Map<string, number>();
   #complete = 0;
   #missingMs = 0;
   #faults: string[] = [];
@@ -124,8 +129,8 @@ class Torture {
 
   async #watch(node: ProcessNode): Promise<void> {
     while (this.#isRunning) {
-      const targets = node === this.#hurt ? undefined : await countTargets(node.url);
-      if (node === this.#hurt) this.#targets.forget(node.id);
+      const targets = this.#hurt.includes(node) ? undefined : await countTargets(node.url);
+      if (this.#hurt.includes(node)) this.#targets.forget(node.id);
       else if (targets !== undefined) this.#targets.saw(node.id, targets, Date.now());
       await this.#pause(watchPauseMs);
     }
@@ -133,7 +138,7 @@ class Torture {
 
   /** Why there was no complete result; undefined when there was, and then it was right or is a fault. */
   async #check({ id, url }: ProcessNode): Promise<string | undefined> {
-    const expected = this.#ledger.expected(this.#apart?.by === id ? undefined : this.#apart);
+    const expected = this.#ledger.expected(new Map([...this.#apart].filter(([by]) => by !== id)));
     const response = await samplesSince(url, 'ledger', this.#startMs);
     if (typeof response === 'string') return `${id}: ${response}`;
     this.#complete++;
@@ -151,12 +156,12 @@ class Torture {
     const startedMs = Date.now();
     const [acknowledged, complete] = [this.#ledger.acknowledged, this.#complete];
     this.#options.report(`${new Date().toISOString()} ${injury} ${node.id}`);
-    if (injury !== 'drain') this.#hurt = node;
+    if (injury !== 'drain') this.#hurt = injury === 'burst' ? this.#cluster.nodes : [node];
     await this.#injure(node, injury);
-    this.#hurt = undefined;
+    this.#hurt = [];
     const hurtMs = performance.now();
     await this.#whole();
-    this.#apart = undefined;
+    this.#apart.clear();
     await this.#allComplete();
     for (const one of this.#cluster.nodes) {
       const crash = one.logLines().find((line) => line.includes('Shard worker crashed'));
@@ -170,14 +175,15 @@ class Torture {
         `no scrape for ${shown(gap.ms)} at most (${gap.text}), ` +
         `targets missing for ${shown(missing.ms)} (${missing.text})`,
     );
-    this.#missingMs = Math.max(this.#missingMs, gap.ms, missing.ms);
+    // The limit holds for one fault at a time.
+    if (injury !== 'burst') this.#missingMs = Math.max(this.#missingMs, gap.ms, missing.ms);
   }
 
-  async #injure(node: ProcessNode, injury: Injury): Promise<void> {
+  async #injure(node: ProcessNode, injury: Injury, isBrief = false): Promise<void> {
     // Half of the time, the outage is too short to be detected.
     const downMs = this.#random.below(2) === 0 ? 0 : this.#random.below(10_000);
     // For about as long as it takes to be missed, or for long enough that the others go on without it.
-    const silentMs = this.#random.below(2) === 0 ? 1_000 + this.#random.below(15_000) : 30_000;
+    const silentMs = isBrief || this.#random.below(2) === 0 ? 1_000 + this.#random.below(15_000) : 30_000;
     switch (injury) {
       case 'pause':
         node.pause();
@@ -197,18 +203,39 @@ class Torture {
         await this.#drain(node);
         return;
       case 'cut':
-        await this.#cut(node, silentMs);
-        return;
+      case 'deafen':
+        return this.#cut(node, silentMs, injury === 'deafen');
+      case 'burst':
+        return this.#burst(node);
     }
   }
 
-  async #cut(node: ProcessNode, ms: number): Promise<void> {
+  /** Nothing waits for the cluster to recover, so only the first fault may destroy data. Half of them hit the same node. */
+  async #burst(first: ProcessNode): Promise<void> {
+    const harmless: Injury[] = [
+      'kill',
+      'pause',
+      'restart',
+      ...(this.#networks ? [...partitions, ...partitions] : []),
+    ];
+    for (let i = 0; i < burstFaults; i++) {
+      const node = i === 0 || this.#random.below(2) === 0 ? first : this.#pick(this.#cluster.nodes);
+      const injury = i === 0 && this.#random.below(3) === 0 ? 'loseDisk' : pick(this.#random, harmless);
+      this.#options.report(`  ${new Date().toISOString()} ${injury} ${node.id}`);
+      await this.#injure(node, injury, true);
+      await this.#pause(this.#random.below(burstPauseMsMax));
+    }
+  }
+
+  async #cut(node: ProcessNode, ms: number, isOneWay: boolean): Promise<void> {
     const index = this.#cluster.nodes.indexOf(node);
     // Neither of two nodes has a quorum, and both report it.
-    if (this.#cluster.nodes.length > 2) this.#apart = { by: node.id, sinceMs: Date.now() };
-    this.#networks?.cut(index);
+    if (this.#cluster.nodes.length > 2 && !this.#apart.has(node.id)) this.#apart.set(node.id, Date.now());
+    if (isOneWay) this.#networks?.setDeaf(index, true);
+    else this.#networks?.cut(index);
     await this.#pause(ms);
-    this.#networks?.mend(index);
+    if (isOneWay) this.#networks?.setDeaf(index, false);
+    else this.#networks?.mend(index);
   }
 
   async #drain({ id }: ProcessNode): Promise<void> {
@@ -308,7 +335,7 @@ function troubleOf({ members, shards, frozen }: ClusterResponse, ids: readonly s
  */
 export async function torture(options: TortureOptions): Promise<number> {
   const { nodes, hasWitness = false } = options;
-  const networks = options.injuries.includes('cut') ? await SeparateNetworks.create(nodes) : undefined;
+  const networks = hasOwnNetwork ? await SeparateNetworks.create(nodes) : undefined;
   let cluster: ProcessCluster | undefined;
   try {
     const places = networks === undefined ? {} : { places: networks };

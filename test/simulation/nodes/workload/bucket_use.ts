@@ -14,6 +14,7 @@ export function useBucket(clients: Clients): void {
   };
   // Blocks move once they are compacted, which would otherwise happen once a minute.
   clients.repeat(
+    'compactions',
     8_000,
     async () =>
       void world
@@ -21,7 +22,7 @@ export function useBucket(clients: Clients): void {
         .use(({ admin }) => admin.cleanTombstones())
         .catch(ignore),
   );
-  clients.repeat(25_000, async () => {
+  clients.repeat('recalls', 25_000, async () => {
     const type = clients.oneIn(3) ? 'recall' : 'resume';
     cluster.note(`====== ${type}`);
     void world
@@ -29,10 +30,10 @@ export function useBucket(clients: Clients): void {
       .use(({ admin }) => admin.bucket({ type }))
       .catch(ignore);
   });
-  clients.repeat(40_000, async () => {
+  clients.repeat('bucket outages', 40_000, async () => {
     bucket.state = world.oneOf(['flaky', 'flaky', 'down', 'hung'] as const);
     cluster.note(`====== the bucket is ${bucket.state}`);
-    await cluster.pause(world.between(500, 8_000));
+    await cluster.causes.during('bucket', cluster.pause(world.between(500, 8_000)));
     bucket.state = 'up';
   });
 }

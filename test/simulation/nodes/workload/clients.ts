@@ -1,7 +1,7 @@
 /** What the clients of one history share: the modelled series, their loops, and the record of their requests. */
 
 import { errorText } from '../../../../src/lib/base/index.ts';
-import { Labels, placementShard } from '../../../../src/lib/model/index.ts';
+import { type KnownGap, Labels, placementShard } from '../../../../src/lib/model/index.ts';
 import type { VirtualCluster } from '../cluster.ts';
 import type { VirtualNode } from '../node.ts';
 import type { World } from '../world.ts';
@@ -29,6 +29,8 @@ export class Clients {
   readonly unscrapedShards: number[];
   /** This shard gets only old samples, which a shard with current ones would refuse. */
   readonly pastShard: number | undefined;
+  /** The gaps of lost samples that the operator has accepted. */
+  readonly losses: KnownGap[] = [];
   readonly #loops: Promise<void>[] = [];
   readonly #unsettled: Operation[] = [];
   readonly #wholeTimesMs: number[] = [];
@@ -94,12 +96,13 @@ export class Clients {
   }
 
   /** Runs until `stop`, with random pauses. A rejection is a fault. */
-  repeat(pauseMsMax: number, run: () => Promise<unknown>): void {
+  repeat(name: string, pauseMsMax: number, run: () => Promise<unknown>): void {
     const loop = async (): Promise<void> => {
-      for (;;) {
-        await this.cluster.pause(this.world.between(1, pauseMsMax));
+      for (let step = 0; ; step++) {
+        await this.cluster.pause(this.world.stream(name).between(1, pauseMsMax));
         if (this.#isOver) return;
-        await run();
+        // The retries of one step do not change the next.
+        await this.world.task(`${name} ${step}`, run);
       }
     };
     const running = loop()

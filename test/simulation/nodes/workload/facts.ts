@@ -19,6 +19,8 @@ export interface Sample {
   /** `any`: a total of deltas that may have started again. */
   value: Value | 'any';
   readonly writes: Operation[];
+  /** When the operator accepted that it may be lost. */
+  lostMs?: number;
 }
 
 export interface Deletion {

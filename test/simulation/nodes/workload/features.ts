@@ -1,7 +1,7 @@
 /** What a history may use besides floats from single senders, and the configuration for it. */
 
-import type { Random } from '../../../../src/lib/base/index.ts';
 import { bucketFlags } from '../bucket.ts';
+import { Chance } from '../chance.ts';
 import type { VirtualConfig } from '../config.ts';
 
 export const allFeatures = [
@@ -35,13 +35,10 @@ export const cappedSeriesMax = 8;
 export const retentionMs: number = 3 * dayMs;
 
 /** Some seeds get few features, because one feature can hide the faults of another. */
-export function drawFeatures(random: Random): Feature[] {
-  const share = 0.2 + 0.5 * random.next();
-  // These take no number of their own, so that known seeds keep their injuries.
-  const oneIn: Partial<Record<Feature, number>> = { bucket: 4, outages: 5 };
-  return allFeatures.filter((one) =>
-    oneIn[one] === undefined ? random.next() < share : Math.floor(share * 1e6) % oneIn[one] === 0,
-  );
+export function drawFeatures(seed: number): Feature[] {
+  const share = new Chance(seed, 'features').between(0.2, 0.7);
+  const slow: Partial<Record<Feature, number>> = { bucket: 0.25, outages: 0.2 };
+  return allFeatures.filter((one) => new Chance(seed, one).random.next() < (slow[one] ?? share));
 }
 
 /** `graceMs` is given once retention and downsampling are to apply. */

@@ -38,12 +38,15 @@ export class ModelSeries {
     return this.deletions.filter(({ fromMs, toMs }) => fromMs <= lastMs && toMs >= firstMs);
   }
 
-  isRequired({ timeMs, value, writes }: Sample, read: Read): boolean {
+  isRequired({ timeMs, value, writes, lostMs = 0 }: Sample, read: Read): boolean {
     const { expiry } = this.traits;
     if (read.mayLack?.(this.labels, timeMs) || (expiry?.policy !== undefined && timeMs < expiry.beforeMs))
       return false;
     if (value === 'stale' && !(read.hasMarkers && this.#endsSeries(timeMs))) return false;
-    const deletedMs = Math.max(...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs));
+    const deletedMs = Math.max(
+      lostMs,
+      ...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs),
+    );
     return writes.some(
       (write) => precedes(write, read) && (write.apartSinceMs ?? write.beganMs) >= deletedMs,
     );

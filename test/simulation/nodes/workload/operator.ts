@@ -78,23 +78,23 @@ export class Operator {
     const { world } = clients;
     if (clients.has('restore')) {
       this.#backup = await this.#bulk.backUp();
-      clients.repeat(20_000, async () => {
+      clients.repeat('backups', 20_000, async () => {
         if (clients.oneIn(2)) this.#backup = await this.#bulk.backUp();
         else await this.#restore(this.#someSeries());
       });
     }
     if (clients.has('import'))
-      clients.repeat(5_000, () =>
+      clients.repeat('imports', 5_000, () =>
         this.#bulk.import(
           this.#imported.filter(() => clients.oneIn(2)),
           [world.oneOf(this.#eveningsMs) + world.random.below(12) * hourMs],
         ),
       );
     if (clients.has('bucket')) useBucket(clients);
-    if (clients.has('deletion')) clients.repeat(12_000, () => this.#delete());
+    if (clients.has('deletion')) clients.repeat('deletions', 12_000, () => this.#delete());
     if (clients.has('deletion') && clients.has('scrapes'))
-      clients.repeat(20_000, () => this.#deleteScrapes());
-    if (clients.has('spreading')) clients.repeat(20_000, () => this.#toggleSpreading());
+      clients.repeat('deletions of scrapes', 20_000, () => this.#deleteScrapes());
+    if (clients.has('spreading')) clients.repeat('spreading', 20_000, () => this.#toggleSpreading());
   }
 
   /**

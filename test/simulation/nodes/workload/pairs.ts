@@ -58,8 +58,8 @@ class Pair {
       silentUntilMs: this.#startMs + Math.min(backlogMs, world.between(0, 15_000)),
     };
     await this.#send(a);
-    clients.repeat(intervalMs, () => this.#step(a, b));
-    clients.repeat(intervalMs, () => this.#step(b, a));
+    clients.repeat('sender a', intervalMs, () => this.#step(a, b));
+    clients.repeat('sender b', intervalMs, () => this.#step(b, a));
   }
 
   async #step(sender: Sender, other: Sender): Promise<void> {

@@ -1,5 +1,6 @@
 /** Reads the cluster in every way, and compares the results with the model. */
 
+import { errorText } from '../../../../src/lib/base/index.ts';
 import {
   type FloatHistogram,
   isStaleAt,
@@ -102,9 +103,23 @@ export async function checkQuery(
   const begun = { ...clients.beginRead(), mayBeCached: kind === 'countByDay' };
   const [expr, range] = queryOf(clients, kind);
   const scope = tenant === '' ? undefined : [[{ type: MatchType.Equal, name: 'tenant', value: tenant }]];
-  const response = await node.answer(expr, range, scope).catch(() => undefined);
-  if (response === undefined) return false;
+  const needsCause = (text: string): void => {
+    if (!clients.cluster.causes.explains(text, begun.beganMs))
+      clients.cluster.fault(
+        `no fault explains the response of ${node.id} from ${seconds(begun.beganMs)}: ${text}`,
+      );
+  };
+  const isReady = node.cluster?.shards.readyForService === true;
+  const response = await node.answer(expr, range, scope).catch(errorText);
+  if (typeof response === 'string') {
+    if (!isReady) return false;
+    needsCause(response);
+    clients.count('failed queries');
+    return false;
+  }
   const warnings = response.warnings?.filter((text) => !text.startsWith('PromQL')) ?? [];
+  // A gap outlasts its fault, and is judged when it is accepted.
+  for (const text of warnings) if (!text.includes('see gap')) needsCause(text);
   const read = warnedRead(clients, begun, warnings);
   const found: Found = new Map();
   for (const one of (response.data as { result: readonly JsonSeries[] }).result) {

@@ -28,7 +28,7 @@ export async function startSenders(clients: Clients): Promise<void> {
     for (let ago = pastSamples; ago > 0; ago--)
       await store(clients, entriesAt(clients, old, world.clock.nowMs() - ago * hourMs));
     const queue: Entry[] = [];
-    clients.repeat(pauseMsMax, async () => {
+    clients.repeat(`sender ${half}`, pauseMsMax, async () => {
       queue.push(...entriesAt(clients, series, world.clock.nowMs()));
       if (clients.has('backlogs') && half === 0 && !clients.oneIn(5)) return;
       await store(clients, queue.splice(0));
@@ -43,7 +43,7 @@ export async function startSenders(clients: Clients): Promise<void> {
 export function startFlushes(clients: Clients, shard: number): void {
   const series = clients.newSeries('flushed', clients.drawTenant(), {}, { job: 'past', shard });
   const fromMs = clients.world.clock.nowMs() - 80 * dayMs;
-  clients.repeat(pauseMsMax, () =>
+  clients.repeat('old samples', pauseMsMax, () =>
     store(clients, entriesAt(clients, [series], fromMs + series.samples.size * 20 * minuteMs)),
   );
 }
@@ -65,7 +65,7 @@ export function startDeltas(clients: Clients): void {
     sinceMs: world.clock.monotonicMs(),
   });
   let counter = begin();
-  clients.repeat(2 * pauseMsMax, async () => {
+  clients.repeat('delta sender', 2 * pauseMsMax, async () => {
     const isExact = (): boolean => !mayHaveLostTrack(clients, counter.series, counter.sinceMs);
     if (!isExact() && !cluster.wasForkedSince(world.clock.monotonicMs())) counter = begin();
     const { series } = counter;
@@ -105,5 +105,5 @@ export async function startCapped(clients: Clients): Promise<void> {
   };
   for (const series of all) await send(series);
   if (admittedMs.size > cappedSeriesMax) cluster.fault(`the limit admitted ${admittedMs.size} series`);
-  clients.repeat(pauseMsMax, () => send(world.oneOf(all)));
+  clients.repeat('capped sender', pauseMsMax, () => send(world.oneOf(all)));
 }

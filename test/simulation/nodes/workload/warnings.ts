@@ -45,7 +45,24 @@ export function warnedRead(clients: Clients, read: Read, warnings: readonly stri
   return { ...read, beganMs, mayLack: (labels, timeMs) => excuses.some((one) => one(labels, timeMs)) };
 }
 
-/** Accepts the gaps that the faults have really caused. A loss is never accepted, so it has to end by itself. */
+/** The samples that an accepted gap covers are no longer required, unless they are written again. */
+function acceptLoss(clients: Clients, gap: KnownGap): void {
+  const lost = shardsOf(clients, gap);
+  clients.losses.push(gap);
+  for (const { labels, samples } of clients.series.values()) {
+    if (!clients.shardsOf(labels).some((shard) => lost.includes(shard))) continue;
+    for (const sample of samples.values())
+      if (sample.timeMs >= gap.fromMs && sample.timeMs <= gap.toMs)
+        sample.lostMs = clients.world.clock.monotonicMs();
+  }
+}
+
+const shardsOf = ({ cluster }: Clients, gap: KnownGap): number[] =>
+  [...cluster.table.shards.keys()].flatMap((shard) =>
+    hasShard(gap, shard) ? shard % cluster.shape.shards : [],
+  );
+
+/** Accepts the gaps that the faults have really caused. A loss in a shard that has kept a replica has to end by itself. */
 export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promise<void> {
   const { cluster, world } = clients;
   const isReal = async ({ cause }: KnownGap): Promise<boolean> => {
@@ -57,8 +74,11 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
     const { result } = data as { result: Parameters<typeof longestGap>[0] };
     return result.length < cluster.targets.count || longestGap(result).ms > failoverMs;
   };
-  for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one)) ?? []) {
-    if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
+  const isDestroyed = (gap: KnownGap): boolean =>
+    shardsOf(clients, gap).every((shard) => cluster.destroyed.has(shard));
+  for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isDestroyed(one)) ?? []) {
+    if (isLoss(gap)) acceptLoss(clients, gap);
+    else if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
     await node.use(({ gaps }) => gaps.change((all) => all.filter((one) => gapId(one) !== gapId(gap))));
     clients.count(`gaps ${gap.cause}`);
   }

@@ -1,0 +1,49 @@
+/** Faults that random histories have found, each staged directly. `npm run test:mutations` runs them with their fix removed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
+import { type ClusterShape, VirtualCluster } from './cluster.ts';
+import { ledgerBatch } from './ledger.ts';
+import type { VirtualNode } from './node.ts';
+
+const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
+
+function stage(
+  shape: Partial<ClusterShape>,
+  script: (cluster: VirtualCluster, follower: VirtualNode) => Promise<void>,
+): Promise<void> {
+  const pace = { lateMs: 3, copyMs: 0, diskMs: 0 };
+  const cluster = new VirtualCluster({ seed: 1, nodes: 3, copies: 2, shards: 4, pace, ...shape });
+  const run = async (): Promise<void> => {
+    await cluster.start();
+    await cluster.pause(3_000);
+    await script(cluster, cluster.nodes.find((node) => !node.cluster?.raft.isLeader()) as VirtualNode);
+    assert.deepEqual(cluster.faults, []);
+  };
+  return cluster.world.runUntil(run());
+}
+
+test('scrapes that are deleted just before their target moves are not taken for missed ones', () =>
+  stage({ targets: 8 }, async (cluster, node) => {
+    await cluster.pause(60_000);
+    const nowMs = cluster.world.clock.nowMs();
+    await node.use(({ admin }) => admin.deleteSeries(['{job="targets"}'], nowMs - 50_000, nowMs));
+    await node.cluster?.admin.setMember(node.id, 'draining');
+    await cluster.pause(25_000);
+    assert.deepEqual([...cluster.gaps.values()], []);
+  }));
+
+test('a node that starts with a wrong clock refuses no sample before it has compared it', () =>
+  stage({}, async (cluster, node) => {
+    node.kill();
+    node.clockOffsetMs = -86_400_000;
+    await node.start();
+    const statuses = new Set<number | undefined>();
+    for (let i = 0; i < 30; i++) {
+      const body = encodeRemoteWrite(ledgerBatch(instances, cluster.world.clock.nowMs()));
+      const response = node.receive((backend) => backend.write(body, 1, new AbortController().signal, {}));
+      statuses.add((await response.catch(() => undefined))?.status);
+      await cluster.pause(50);
+    }
+    assert.deepEqual([statuses.has(204), statuses.has(400)], [true, false]);
+  }));
