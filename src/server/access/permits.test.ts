@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels, scopeTest } from '../../lib/model/index.ts';
-import type { Role } from '../api/index.ts';
+import { Labels, scopeTest, scopeText } from '../../lib/model/index.ts';
+import { type Role, roles } from '../api/index.ts';
 import { loadAccess } from './access_file.ts';
-import { everybody, permitFor } from './permits.ts';
+import { actingFor, everybody, includes, permitFor, readRights } from './permits.ts';
+import { grantsIn } from './teams.ts';
 import { namedTenants } from './tenants.ts';
 
 const load = (text: string) => loadAccess('access.yml', async () => text);
@@ -110,4 +111,112 @@ test('a list of selectors may span lines at any indentation', async () => {
 
 test('a no-break space is named as the cause of a syntax error', async () => {
   await assert.rejects(load('anonymous:\u00a0none\nusers: []'), /access.yml:1: .*no-break space/);
+});
+
+test('a role includes only the lesser ones, and a caller without a credential is asked for one', () => {
+  assert.deepEqual(
+    roles.map((role) => roles.filter((needed) => includes(role, needed)).join()),
+    ['viewer', 'viewer,responder', 'viewer,responder,editor', 'writer', roles.join()],
+  );
+  const anonymous = { name: 'anonymous', grants: [] };
+  assert.throws(
+    () => permitFor(anonymous, { role: 'viewer', isScoped: true }, { label: undefined, named: [] }),
+    { status: 401 },
+  );
+});
+
+test("one group's selectors do not reach into the tenant of another", async () => {
+  const grants = ['role: viewer, tenants: [eu]', `role: viewer, tenants: [us], selectors: ['{team="shop"}']`];
+  const us = await permit(grants, 'viewer', ['us']);
+  const series = [{ tenant: 'us', team: 'shop' }, { tenant: 'us' }, { tenant: 'eu' }, {}];
+  assert.deepEqual(
+    series.filter((labels) => sees(us, labels)),
+    [series[0]],
+  );
+});
+
+test('a permit names the caller, and ties writes and silences to their tenant', async () => {
+  const eu = { type: '=', name: 'tenant', value: 'eu' };
+  const named = { user: 'u', caller: 'u as tenant eu', consumer: 'u as tenant eu', scope: [[eu]] };
+  const plain = { user: 'u', caller: 'u', consumer: 'u' };
+  assert.deepEqual(await permit(['role: admin'], 'viewer', ['eu']), named);
+  assert.deepEqual(await permit(['role: admin'], 'responder', ['eu']), { ...named, tenantMatcher: eu });
+  assert.deepEqual(await permit(['role: writer, tenants: [eu, us]'], 'writer', ['eu']), {
+    ...named,
+    consumer: 'u',
+    tenant: { label: 'tenant', value: 'eu' },
+  });
+  const limited = 'role: responder, tenants: [eu]';
+  assert.deepEqual(await permit([limited], 'responder'), { ...plain, scope: [[eu]], tenantMatcher: eu });
+  assert.deepEqual(await permit([limited, 'role: admin, partial_response: false'], 'responder'), {
+    ...plain,
+    refusesPartial: true,
+  });
+});
+
+const withTeams = await load(`
+teams:
+  - {name: shop, selectors: ['{team="shop"}'], tenants: [eu, us]}
+  - {name: bank, selectors: ['{team="bank"}']}
+users:
+  - {name: member, role: editor, teams: [shop]}
+  - {name: both, role: editor, teams: [shop, bank]}
+  - {name: wide, role: editor, selectors: ['{team=~"shop|pay"}']}
+  - {name: eu, role: editor, tenants: [eu]}
+  - {name: root, role: admin}
+  - {name: sender, role: writer}`);
+const userOf = (...names: string[]) => ({
+  name: 'u',
+  grants: grantsIn(withTeams).filter(({ name = '' }) => names.includes(name)),
+});
+
+test('only its members and those with all of its rights act for a team, and then with no other rights', () => {
+  const teamsOf = (name: string) =>
+    ['shop', 'bank', 'unknown'].flatMap((team) => {
+      try {
+        return actingFor(userOf(name), withTeams, team)
+          .grants.map(({ selectors = [] }) => selectors[0]?.[0]?.value)
+          .join();
+      } catch (error) {
+        assert.equal((error as { status?: number }).status, 403);
+        return [];
+      }
+    });
+  assert.deepEqual(['member', 'both', 'wide', 'eu', 'root'].map(teamsOf), [
+    ['shop'],
+    ['shop', 'bank'],
+    ['shop'],
+    [],
+    ['shop', 'bank'],
+  ]);
+});
+
+test('an editor is unrestricted only in the tenants for which a group of theirs is', () => {
+  const authorIn = (tenant: string) =>
+    permitFor(
+      userOf('member', 'eu'),
+      { role: 'editor', isScoped: true, isForRules: true },
+      { label: 'tenant', named: [tenant] },
+    ).author;
+  assert.deepEqual(
+    authorIn('us')?.owners?.map(({ kind, name, selectors }) => `${kind} ${name} ${scopeText(selectors)}`),
+    ['team shop {team="shop"}'],
+  );
+  assert.equal(authorIn('eu')?.owners, undefined);
+  assert.deepEqual(authorIn('eu')?.entries, [
+    { kind: 'team', name: 'shop' },
+    { kind: 'user', name: 'eu' },
+  ]);
+});
+
+test('stored rules read what their authors may read now', () => {
+  const readable = (kind: 'user' | 'team', name: string) => {
+    const scope = readRights(withTeams)([{ kind, name }], 'tenant');
+    return scope ? scopeText(scope) : 'all';
+  };
+  assert.deepEqual(
+    ['root', 'eu', 'sender', 'bank', 'gone'].map((name) => readable('user', name)),
+    ['all', '{tenant="eu"}', '', '', ''],
+  );
+  assert.deepEqual([readable('team', 'bank'), readable('team', 'root')], ['{team="bank"}', '']);
 });
