@@ -143,7 +143,7 @@ export class RuleSources {
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
-      append: (batch) => this.#append(batch, { isRuleResult: writes === undefined }),
+      append: (batch) => this.#append(batch, writes === undefined ? 'rule' : 'generated'),
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0, isLastEnough = false) => {
         const { series, isIncomplete, isUnsettled } = await this.#deps.queries.select(
           {
@@ -222,9 +222,9 @@ export class RuleSources {
   }
 
   /** Rejects if samples could not be stored or hit a limit. Other rejections are the rule's fault, and only logged. */
-  async #append(batch: WriteBatch, origin: { readonly isRuleResult: boolean }): Promise<void> {
+  async #append(batch: WriteBatch, kind: 'rule' | 'generated'): Promise<void> {
     const { router, view } = this.#deps;
-    const outcome = await router.ingest(batch, { ...origin, knownDeletion: view.deletions.last });
+    const outcome = await router.ingest(batch, { kind, lastDeletion: view.deletions.last });
     const { unavailable, limited, firstError } = outcome;
     if (firstError !== undefined && (limited === 0 || unavailable > 0))
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');

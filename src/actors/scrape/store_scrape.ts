@@ -28,12 +28,12 @@ const retryPauseMs = 1_000;
 export async function storeScrape(
   batch: WriteBatch,
   sink: ScrapeSink,
-  knownDeletion: number,
+  lastDeletion: number,
 ): Promise<IngestOutcome> {
   const { router, clock, intervalMs, epoch, hasMoved, isStopping } = sink;
   const startMs = clock.monotonicMs();
   const elapsedMs = (): number => clock.monotonicMs() - startMs;
-  let outcome = await router.ingest(batch, { mayWait: true, knownDeletion });
+  let outcome = await router.ingest(batch, { kind: 'scrape', lastDeletion });
   let { isHeld } = outcome;
   // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
   const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - (batch.timestamps.at(-1) ?? 0));
@@ -43,7 +43,7 @@ export async function storeScrape(
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
     if (outcome.unavailable > 0) await delay(clock, retryPauseMs);
-    outcome = await router.ingest(batch, { handOverEpoch: epoch, isLate: true, knownDeletion });
+    outcome = await router.ingest(batch, { kind: 'lateScrape', epoch, lastDeletion });
     isHeld ??= outcome.isHeld;
   }
   return isHeld === undefined ? outcome : { ...outcome, isHeld };

@@ -44,7 +44,7 @@ test('what an owner stores without a quorum does not count for a sender that has
   };
   const serve = serverOf({ view, received: { append } });
   const batch = new Uint8Array();
-  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, batch, placedSince: 0, isPromised: true };
+  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, batch, placedSince: 0, isAcknowledged: true };
   const batches = new ShardBatchesWriter();
   batches.add(write);
   const payload = batches.finish();
@@ -83,7 +83,7 @@ test('the parts of a write for one node are one request, and each has its own ou
       { to: () => client } as never,
       noTracer,
     );
-    const part = { epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true };
+    const part = { epoch: 0, bypassOutOfOrder: false, placedSince: 0, isAcknowledged: true };
     const outcomes = [1, 2, 4].map((shard) =>
       peers.append('a', { ...part, shard, batch: Uint8Array.of(shard, 7) }, 5_000).then(
         ({ appended, verdicts }) => `${appended} ${verdicts}`,

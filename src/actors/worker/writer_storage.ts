@@ -61,7 +61,7 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard) && !view.isSplitting;
   const write = async (shard: number, ids: readonly string[], help: string): Promise<void> => {
     const metadata = ids.map((id) => ({ metric: writerPrefix + id, type: '', unit: '', help }));
-    await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { mayWait: true });
+    await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { kind: 'notes' });
   };
   return {
     owns,

@@ -313,7 +313,7 @@ function servePeers(
   const followed = new FollowedShards(view, hosted, parts);
   const requests = new PeerRequests({
     ...parts,
-    received: new ReceivedWrites(view, hosted, router, clock),
+    received: new ReceivedWrites(view, router, clock),
     executions: new Executions({ ...parts, open: (shards) => ShardsView.of(hosted.readable(shards)) }),
     replicate: (frames) => followed.take(frames),
     probe: (request, splits) => followed.probe(request, splits),

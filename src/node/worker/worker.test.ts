@@ -263,7 +263,7 @@ test('a worker without a shard table responds "unavailable" rather than empty, a
   await withNode(async (node) => {
     await assert.rejects(node.query('up'), { code: 'shard_unavailable' });
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
-    const write = { epoch: 1, bypassOutOfOrder: false, placedSince: 0, isPromised: false, batch };
+    const write = { epoch: 1, bypassOutOfOrder: false, placedSince: 0, isAcknowledged: false, batch };
     const append = (shard: number): Promise<unknown> => appendTo(node, { shard, ...write });
     await assert.rejects(append(0), { code: 'not_owner' });
     await assert.rejects(append(8), { code: 'unknown_shard' });
@@ -309,7 +309,14 @@ test('a batch with newer placement rules is accepted only once they are known he
   await withNode(async (node) => {
     node.own(() => 'a');
     const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
-    const write = { shard: 0, epoch: 1, bypassOutOfOrder: false, batch, placedSince: 2, isPromised: false };
+    const write = {
+      shard: 0,
+      epoch: 1,
+      bypassOutOfOrder: false,
+      batch,
+      placedSince: 2,
+      isAcknowledged: false,
+    };
     const append = () => appendTo(node, write);
     await assert.rejects(append(), { code: 'shard_unavailable' });
     node.place('path');

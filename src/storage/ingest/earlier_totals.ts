@@ -114,8 +114,6 @@ export class EarlierTotals {
       );
     });
     const earlier = needed.length === 0 ? new Map() : await this.#read(store, batch, needed, continued);
-    if (this.#termOf(shard) !== term)
-      throw unavailable(`the owner or the series of shard ${shard} have changed`);
     const forks = this.#forksOf(store, batch, ranges, continued);
     const outcome = await append(earlier);
     this.#warn(batch, forks);

@@ -153,8 +153,8 @@ export class RemoteWrites {
   }
 
   #ingest(batch: WriteBatch, { metadataOwner, replicaLabel }: WriteRules): Promise<IngestOutcome> {
-    const options = { isPromised: true, hasSenders: replicaLabel !== undefined };
-    return this.#router.ingest(withOwnedMetadata(batch, metadataOwner), options);
+    const kind = replicaLabel === undefined ? 'client' : 'redundantClient';
+    return this.#router.ingest(withOwnedMetadata(batch, metadataOwner), { kind });
   }
 
   #settle(key: string, decoder: Decoder, batch: WriteBatch, { isHeld, limited }: IngestOutcome): void {

@@ -13,7 +13,13 @@ import {
 } from '../../lib/model/index.ts';
 import type { MakeAsk } from '../../lib/runtime/index.ts';
 import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/index.ts';
-import { ClusterView, type HostedShards, type ShardMessage } from '../shards/index.ts';
+import {
+  assertFence,
+  ClusterView,
+  type HostedShards,
+  type ShardMessage,
+  type Write,
+} from '../shards/index.ts';
 import { inboxPeers, type PeerCall } from '../shards/testing/inbox_peers.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
@@ -67,7 +73,12 @@ class World {
 
   readonly #ask = (make: MakeAsk<ShardMessage, unknown>, deadlineMs: number): Promise<unknown> =>
     new Promise((resolve, reject) => {
-      this.shard.ask(make).then(resolve, reject);
+      const fenced: typeof make = (replyTo) => {
+        const append = make(replyTo) as Append;
+        for (const write of append.writes) assertFence(this.view, write);
+        return append;
+      };
+      this.shard.ask(fenced).then(resolve, reject);
       this.scheduler.clock.after(deadlineMs, () =>
         reject(new CodedError('ask_deadline', 'no reply in time')),
       );
@@ -99,12 +110,11 @@ class World {
 
   /** For appends of one batch each. */
   async appends() {
-    return (await this.rounds()).map(({ batches, replyTo, ...append }) => {
-      assert.equal(batches.length, 1);
+    return (await this.rounds()).map(({ writes, replyTo }) => {
+      assert.equal(writes.length, 1);
       const ok = (outcome: AppendOutcome) => replyTo.ok([outcome]);
       return {
-        ...append,
-        batch: batches[0] as WriteBatch,
+        ...(writes[0] as Write),
         replyTo: { ok, fail: (error: Error) => replyTo.fail(error) },
       };
     });
@@ -135,8 +145,8 @@ test("samples go to their shard's owner: local ones to its actor, others over th
   const done = world.router.ingest(batchOf(...instances));
   const [append, ...moreAppends] = await world.appends();
   assert.equal(moreAppends.length, 0);
-  assert.equal(append?.epoch, sampleEpoch(singleEntry('a', 3)));
-  assert.equal(append?.bypassOutOfOrder, false);
+  assert.equal(append?.fence.epoch, sampleEpoch(singleEntry('a', 3)));
+  assert.equal(append?.kind, 'internal');
   append?.replyTo.ok(appended(append.batch.refs.length));
   const routes = await world.routes();
   assert.deepEqual(
@@ -153,11 +163,11 @@ test("samples go to their shard's owner: local ones to its actor, others over th
 
 test("a node that loses a shard while it reads a sender's earlier samples stores nothing", async () => {
   const world = new World();
-  world.owners(() => 'a');
+  world.owners(() => 'a', 1, shards, ['b']);
   world.onRead = () => world.owners(() => 'b', 2);
   const builder = new WriteBatchBuilder();
   builder.add(Labels.fromRecord({ __name__: 'm', [senderLabel]: 'one' }), world.scheduler.clock.nowMs(), 1);
-  const done = world.router.ingest(builder.finish(), { hasSenders: true });
+  const done = world.router.ingest(builder.finish(), { kind: 'redundantClient' });
   await world.scheduler.runFor(1_000);
   assert.equal((await world.appends()).length, 0);
   (await world.routes())[0]?.replyTo.ok(appended(1));
@@ -175,7 +185,7 @@ test('a write follows a shard that moves, as soon as the next table arrives', as
   const [append] = await world.appends();
   append?.replyTo.ok(appended(1));
   assert.equal((await done).appended, 1);
-  assert.equal(append?.epoch, sampleEpoch(singleEntry('a', 2)));
+  assert.equal(append?.fence.epoch, sampleEpoch(singleEntry('a', 2)));
 });
 
 test('samples that a former owner stores after losing the shard are also sent to the new owner', async () => {
@@ -238,7 +248,7 @@ test('a batch is resent with its labels at once if the owner does not know its s
 test('an acknowledged write needs enough in-sync replicas before and after the append', async () => {
   const world = new World();
   const promise = (): Promise<number> =>
-    world.router.ingest(batchOf('i'), { isPromised: true }).then(({ unavailable }) => unavailable);
+    world.router.ingest(batchOf('i'), { kind: 'client' }).then(({ unavailable }) => unavailable);
   const owned = (others: readonly string[]): void => world.owners(() => 'a', 1, shards, others);
   owned([]);
   assert.equal(await promise(), 1);
@@ -260,13 +270,12 @@ test('an acknowledged write needs enough in-sync replicas before and after the a
 test('concurrent writes share an append, and one that waits for others follows its shard', async () => {
   const world = new World();
   world.owners(() => 'a', 1, shards, ['b']);
-  const write = (...instances: string[]) =>
-    world.router.write(0, batchOf(...instances), { isPromised: true });
+  const write = (...instances: string[]) => world.router.write(0, batchOf(...instances), { kind: 'client' });
   const both = Promise.all([write('i'), write('j', 'k')]);
   const [round, ...others] = await world.rounds();
   assert.deepEqual(others, []);
   await world.scheduler.runFor(5);
-  round?.replyTo.ok(round.batches.map(({ refs }) => appended(refs.length)));
+  round?.replyTo.ok(round.writes.map(({ batch }) => appended(batch.refs.length)));
   assert.deepEqual(await both, [appended(1), appended(2)]);
 
   const waiting = write('i');
@@ -281,7 +290,7 @@ test('concurrent writes share an append, and one that waits for others follows i
 test('a write that waits for its round is stored under the epoch that holds then', async () => {
   const world = new World();
   world.owners(() => 'a', 1, shards, ['b']);
-  const write = () => world.router.write(0, batchOf('i'), { isPromised: true });
+  const write = () => world.router.write(0, batchOf('i'), { kind: 'client' });
   const both = Promise.all([write(), write()]);
   const [round] = await world.rounds();
   await world.scheduler.runFor(5);
@@ -293,7 +302,7 @@ test('a write that waits for its round is stored under the epoch that holds then
   world.owners(() => 'a', 3, shards, ['b']);
   await world.scheduler.runFor(300);
   const [append] = await world.appends();
-  assert.equal(append?.epoch, world.view.sampleEpoch(0));
+  assert.equal(append?.fence.epoch, world.view.sampleEpoch(0));
   append.replyTo.ok(appended(1));
   await waiting;
 });
@@ -303,7 +312,7 @@ test('a write that an uncompared clock refuses is retried, without the others of
   world.owners(() => 'a', 1, shards, ['b']);
   Object.assign(world.scheduler.clock, { isUncompared: true });
   const both = Promise.all(
-    ['i', 'j'].map((name) => world.router.write(0, batchOf(name), { isPromised: true })),
+    ['i', 'j'].map((name) => world.router.write(0, batchOf(name), { kind: 'client' })),
   );
   const refused = { ...appended(0), tooFarInFuture: 1 };
   (await world.rounds())[0]?.replyTo.ok([appended(1), refused]);
@@ -319,19 +328,18 @@ test('a write that an uncompared clock refuses is retried, without the others of
 });
 
 test("an attempt of a client's write fails if a deletion of its samples overtakes it, and the next one is stored", async () => {
-  for (const hasSenders of [false, true]) {
+  for (const kind of ['client', 'redundantClient'] as const) {
     const world = new World();
     world.owners(() => 'a', 1, shards, ['b']);
-    const done = world.router.write(0, batchOf('i'), { isPromised: true, hasSenders });
+    const done = world.router.write(0, batchOf('i'), { kind });
     const [first] = await world.appends();
     world.deletes('{instance="other"}');
-    first?.precondition?.();
+    assertFence(world.view, first as Write);
     world.deletes('m');
-    assert.throws(() => first?.precondition?.(), { code: 'shard_unavailable' });
+    assert.throws(() => assertFence(world.view, first as Write), { code: 'shard_unavailable' });
     first?.replyTo.fail(new CodedError('shard_unavailable', ''));
     await world.scheduler.runFor(300);
     const [second] = await world.appends();
-    second?.precondition?.();
     second?.replyTo.ok(appended(1));
     assert.equal((await done).appended, 1);
   }
@@ -341,10 +349,9 @@ test('an attempt that was routed before a deletion of its samples is refused on 
   const world = new World();
   world.owners(() => 'a', 1, shards, ['b']);
   world.deletes('m');
-  const hosted = { isMine: () => true, host: async () => ({}) } as unknown as HostedShards;
-  const received = new ReceivedWrites(world.view, hosted, world.router, world.scheduler.clock);
+  const received = new ReceivedWrites(world.view, world.router, world.scheduler.clock);
   const batch = encodeWriteBatch(batchOf('i'));
-  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, placedSince: 0, isPromised: true, batch };
+  const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, placedSince: 0, isAcknowledged: true, batch };
   await assert.rejects(received.append(write, { lastDeletion: 0 }), /has overtaken/);
 });
 
@@ -403,7 +410,7 @@ test('a failed store or a bug ends the attempts at once, and the sender must ret
 test('handed-off data keeps its epoch and is merged at any age', async () => {
   const world = new World();
   world.owners(() => 'b', 9);
-  const done = world.router.write(0, batchOf('i'), { handOverEpoch: 4 });
+  const done = world.router.write(0, batchOf('i'), { kind: 'merge', epoch: 4, lastDeletion: 0 });
   const [route] = await world.routes();
   assert.equal(route?.epoch, 4);
   assert.equal(route?.bypassOutOfOrder, true);
@@ -411,19 +418,26 @@ test('handed-off data keeps its epoch and is merged at any age', async () => {
   await done;
 });
 
-test("the limits on new series apply to a late scrape and to redundant senders' samples, and not to a handoff", async () => {
-  for (const [options, isLate] of [
-    [{ handOverEpoch: 4, isLate: true }, true],
-    [{ hasSenders: true }, true],
-    [{ handOverEpoch: 4 }, false],
-  ] as const) {
+test('the owner on another node gets the kind, epoch and deletion number of each write', async () => {
+  const origins = [
+    ...(['client', 'redundantClient', 'internal'] as const).map((kind) => ({ kind })),
+    ...(['generated', 'rule', 'held'] as const).map((kind) => ({ kind, lastDeletion: 7 })),
+    ...(['lateScrape', 'merge'] as const).map((kind) => ({ kind, lastDeletion: 7, epoch: 4 })),
+  ];
+  for (const origin of origins) {
     const world = new World();
-    world.owners(() => 'a');
-    const done = world.router.write(0, batchOf('i'), options);
-    const [append] = await world.appends();
-    assert.equal(append?.isLate, isLate);
-    append?.replyTo.ok(appended(1));
-    await done;
+    world.owners(() => 'b');
+    void world.router.write(0, batchOf('i'), origin);
+    (await world.routes())[0]?.replyTo.fail(new CodedError('transport_unavailable', 'gone'));
+    await world.scheduler.runFor(200);
+    const append = async ({ kind, epoch, fence }: Write) => ({
+      kind,
+      epoch,
+      lastDeletion: fence.lastDeletion,
+    });
+    const received = new ReceivedWrites(world.view, { own: { append } } as never, world.scheduler.clock);
+    const write = await received.append((await world.routes())[0] as Route, { lastDeletion: 9 });
+    assert.deepEqual(write, { epoch: undefined, lastDeletion: 9, ...origin });
   }
 });
 

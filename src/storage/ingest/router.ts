@@ -21,11 +21,16 @@ import {
   actorErrorCodes,
   type ClusterView,
   compressSamples,
+  dropsDeleted,
+  fenceOf,
   type HostedShards,
-  notOwnerError,
+  needsExactPlacement,
   type PeerChannel,
+  type Write,
+  type WriteOrigin,
+  writeKinds,
 } from '../shards/index.ts';
-import { type AppendOutcome, hasDeltas, splitError } from '../tsdb/index.ts';
+import { type AppendOutcome, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
@@ -33,7 +38,6 @@ import { BatchCutter, ingestParts, isShort } from './long_batch.ts';
 import { attemptDeadlineMs, OwnAppends } from './own_appends.ts';
 import { OwnerWatch } from './owner_watch.ts';
 import { RecentRefusals } from './refused_series.ts';
-import type { RouteOptions } from './route_options.ts';
 import { Senders } from './senders/senders.ts';
 import { SentBatches } from './sent_batches.ts';
 import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
@@ -97,8 +101,8 @@ export class Router {
       clock,
       log,
       storeOf: (shard) => hosted.store(shard),
-      resend: (batch, lastDeletion) => this.ingest(batch, { hasSenders: true, isLate: true, lastDeletion }),
-      write: (shard, batch) => this.write(shard, batch, { mayWait: true }),
+      resend: (batch, lastDeletion) => this.ingest(batch, { kind: 'held', lastDeletion }),
+      write: (shard, batch) => this.write(shard, batch, { kind: 'notes' }),
     });
     const earlier = new EarlierTotals(
       view,
@@ -108,7 +112,14 @@ export class Router {
     );
     this.refusals = new RecentRefusals(clock);
     this.#owners = new OwnerWatch(view);
-    this.own = new OwnAppends(view, { clock, minInSync, stored, senders: this.senders, totals: earlier });
+    this.own = new OwnAppends(view, {
+      clock,
+      hosted,
+      minInSync,
+      stored,
+      senders: this.senders,
+      totals: earlier,
+    });
     this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
@@ -140,54 +151,55 @@ export class Router {
    * Never rejects: samples that could not be stored are counted in the outcome. Long batches are written in
    * pieces (long_batch.ts).
    */
-  ingest(batch: WriteBatch, options: RouteOptions = {}): Promise<IngestOutcome> {
-    return isShort(batch) ? this.#ingest(batch, options) : this.#ingestLong(batch, options);
+  ingest(batch: WriteBatch, origin: WriteOrigin = { kind: 'internal' }): Promise<IngestOutcome> {
+    return isShort(batch) ? this.#ingest(batch, origin) : this.#ingestLong(batch, origin);
   }
 
-  async #ingest(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+  async #ingest(batch: WriteBatch, origin: WriteOrigin, isRepeated = false): Promise<IngestOutcome> {
     const parts = this.#splitter.split(batch, this.#view.table);
     const [first] = parts;
     if (parts.length === 1 && first !== undefined) {
-      const outcome = await this.#ingestPart(first, options);
+      const outcome = await this.#ingestPart(first, origin, isRepeated);
       this.#splitter.noteStoreRefs(batch);
       this.#splitter.end(batch);
       return outcome;
     }
-    const outcomes = await Promise.all(parts.map((part) => this.#ingestPart(part, options)));
+    const outcomes = await Promise.all(parts.map((part) => this.#ingestPart(part, origin, isRepeated)));
     return this.#joined(batch, parts, outcomes);
   }
 
-  async #ingestLong(batch: WriteBatch, options: RouteOptions): Promise<IngestOutcome> {
+  async #ingestLong(batch: WriteBatch, origin: WriteOrigin): Promise<IngestOutcome> {
     const pace = Pace.ofIngestion(this.#clock);
     const { table, placedSince } = this.#view;
     const parts = await inSlices(this.#splitter.splitInSteps(batch, table), pace);
     // Each piece waits for the one before.
-    const inTurn = { ...options, mayWait: false };
+    const inTurn: WriteOrigin = origin.kind === 'scrape' ? { ...origin, kind: 'generated' } : origin;
     // A target may be spread during its first scrape. Route the remaining pieces by the new rules, so that
     // their series are not created twice.
     const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
       parts[0]?.batch === batch && this.#view.placedSince !== placedSince
         ? this.#ingest(piece.batch, inTurn)
-        : this.#ingestPart(piece, inTurn, table.shards.length);
+        : this.#ingestPart(piece, inTurn, false, table.shards.length);
     const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
     return this.#joined(batch, parts, outcomes);
   }
 
   async #ingestPart(
     { shard, batch }: BatchPart,
-    options: RouteOptions,
+    origin: WriteOrigin,
+    isRepeated: boolean,
     shards = this.#view.table.shards.length,
   ): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    const attempts = this.#newAttempts(options, shards);
+    const attempts = this.#newAttempts(isRepeated, shards);
     try {
-      const appended = await this.#write(shard, batch, options, attempts);
+      const appended = await this.#write(shard, batch, origin, attempts);
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
     } catch (error) {
-      if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
+      if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, origin))
         return {
-          ...(await this.#ingest(withoutStoreRefs(batch), { ...options, isRepeated: true })),
+          ...(await this.#ingest(withoutStoreRefs(batch), origin, true)),
           ...(attempts.isHeld && { isHeld: true }),
         };
       outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
@@ -210,8 +222,8 @@ export class Router {
   }
 
   /** Deltas and the samples of redundant senders must be split again when the placement rules have changed. Other samples may go to their former shard. */
-  #isMisplaced(shard: number, batch: WriteBatch, { hasSenders = false }: RouteOptions): boolean {
-    if (this.#view.placedSince === 0 || !(hasSenders || hasDeltas(batch))) return false;
+  #isMisplaced(shard: number, batch: WriteBatch, { kind }: WriteOrigin): boolean {
+    if (this.#view.placedSince === 0 || !needsExactPlacement(kind, batch)) return false;
     const placer = new Placer(this.#view.table);
     return batch.refs.some((ref) => placer.shardOf(batch.series.at(ref) as Labels) !== shard);
   }
@@ -233,11 +245,15 @@ export class Router {
   }
 
   /** Rejects with `shard_unavailable` after the deadline, with `shard_split` after a split, or with the store's error. */
-  write(shard: number, batch: WriteBatch, options: RouteOptions = {}): Promise<AppendOutcome> {
-    return this.#write(shard, batch, options, this.#newAttempts(options, this.#view.table.shards.length));
+  write(
+    shard: number,
+    batch: WriteBatch,
+    origin: WriteOrigin = { kind: 'internal' },
+  ): Promise<AppendOutcome> {
+    return this.#write(shard, batch, origin, this.#newAttempts(false, this.#view.table.shards.length));
   }
 
-  #newAttempts({ isRepeated = false }: RouteOptions, shards: number): Attempts {
+  #newAttempts(isRepeated: boolean, shards: number): Attempts {
     return {
       shards,
       untilMs: this.#clock.monotonicMs() + routeDeadlineMs,
@@ -249,7 +265,7 @@ export class Router {
   async #write(
     shard: number,
     batch: WriteBatch,
-    options: RouteOptions,
+    origin: WriteOrigin,
     attempts: Attempts,
   ): Promise<PartOutcome> {
     let wasUnknown = false;
@@ -257,12 +273,20 @@ export class Router {
       let reason: string;
       try {
         if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
-        if (this.#view.owns(shard) && this.#hosted.isMine(shard)) {
-          return await this.#writeHere(shard, batch, options, attempts);
-        }
-        return await this.#writeRemote(shard, batch, options, attempts);
+        const fence = fenceOf(this.#view, shard, 'lastDeletion' in origin ? origin.lastDeletion : undefined);
+        const epoch = 'epoch' in origin ? origin.epoch : undefined;
+        const write = {
+          kind: origin.kind,
+          fence,
+          batch,
+          isRepeated: attempts.mayBeStored,
+          epoch,
+          encoded: undefined,
+        };
+        const isHere = this.#view.owns(shard) && this.#hosted.isMine(shard);
+        return await (isHere ? this.#writeHere(write, origin, attempts) : this.#writeRemote(write, attempts));
       } catch (error) {
-        if (!isPassing(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, options))
+        if (!isTransient(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, origin))
           throw error;
         // The next attempt includes the series' labels.
         if (!wasUnknown && isUnknownStream(error)) {
@@ -276,7 +300,7 @@ export class Router {
         throw new CodedError(actorErrorCodes.unavailable, `shard ${shard} has no reachable owner: ${reason}`);
       }
       await this.#view.changed(retryPauseMs);
-      if (this.#isMisplaced(shard, batch, options)) throw new CodedError(actorErrorCodes.unavailable, reason);
+      if (this.#isMisplaced(shard, batch, origin)) throw new CodedError(actorErrorCodes.unavailable, reason);
     }
   }
 
@@ -285,74 +309,44 @@ export class Router {
     return Math.max(attemptDeadlineMs, Math.round(untilMs - this.#clock.monotonicMs()));
   }
 
-  async #writeHere(
-    shard: number,
-    batch: WriteBatch,
-    options: RouteOptions,
-    attempts: Attempts,
-  ): Promise<PartOutcome> {
-    const hosted = await this.#hosted.host(shard);
-    if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
-    // Check again, because opening a shard takes time, and the handoff would miss samples that a former owner
-    // accepted now.
-    if (!this.#view.owns(shard)) throw notOwnerError(shard, this.#view.self);
-    const epoch = options.handOverEpoch ?? this.#view.sampleEpoch(shard);
-    const bypassOutOfOrder = options.handOverEpoch !== undefined;
-    const isRepeated = attempts.mayBeStored;
-    const deadlineMs = this.#deadlineOf(attempts);
-    const lastDeletion = lastDeletionOf(options, isRepeated);
-    const own = {
-      ...options,
-      request: options,
-      batch,
-      epoch,
-      bypassOutOfOrder,
-      isRepeated,
-      lastDeletion,
-      routedAtDeletion: this.#view.deletions.last,
-    };
+  async #writeHere(write: Write, request: object, attempts: Attempts): Promise<PartOutcome> {
     try {
-      return await this.#owners.whileOwner(shard, this.#view.self, this.own.append(hosted, own, deadlineMs));
+      const appended = this.own.append(write, request, this.#deadlineOf(attempts));
+      return await this.#owners.whileOwner(write.fence.shard, this.#view.self, appended);
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
       throw error;
     }
   }
 
-  async #writeRemote(
-    shard: number,
-    batch: WriteBatch,
-    options: RouteOptions,
-    attempts: Attempts,
-  ): Promise<AppendOutcome> {
-    const { mayBeStored } = attempts;
+  async #writeRemote(write: Write, attempts: Attempts): Promise<AppendOutcome> {
+    const {
+      kind,
+      fence: { shard, placedSince, lastDeletion },
+      epoch = 0,
+    } = write;
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
-    const { handOverEpoch, isPromised = false } = options;
-    const { bytes, stream } = this.#sent.encode(shard, batch, mayBeStored, options);
-    const write = {
+    const { isAcknowledged = false, isMerged = false } = writeKinds[kind];
+    const { bytes, stream } = this.#sent.encode(shard, write.batch, write.isRepeated, kind);
+    const sent = {
       shard,
-      batch: handOverEpoch === undefined ? bytes : compressSamples(bytes),
-      epoch: handOverEpoch ?? 0,
-      bypassOutOfOrder: handOverEpoch !== undefined,
-      placedSince: this.#view.placedSince,
-      lastDeletion: lastDeletionOf(options, mayBeStored),
-      isPromised,
+      batch: isMerged ? compressSamples(bytes) : bytes,
+      epoch,
+      bypassOutOfOrder: isMerged,
+      placedSince,
+      // Otherwise the request's number applies.
+      lastDeletion: dropsDeleted(write) || kind === 'held' ? lastDeletion : undefined,
+      isAcknowledged,
     };
     try {
-      return await this.#owners.whileOwner(
-        shard,
-        owner,
-        this.#peers.append(owner, write, this.#deadlineOf(attempts)),
-      );
+      const appended = this.#peers.append(owner, sent, this.#deadlineOf(attempts));
+      return await this.#owners.whileOwner(shard, owner, appended);
     } catch (error) {
       this.#sent.end(shard, stream);
       throw error;
     }
   }
 }
-
-const lastDeletionOf = (options: RouteOptions, mayBeStored: boolean): number | undefined =>
-  options.lastDeletion ?? (mayBeStored || options.isLate === true ? options.knownDeletion : undefined);
 
 const withoutStoreRefs = ({ storeRefs: _, ...batch }: WriteBatch): WriteBatch => batch;
 
@@ -366,7 +360,7 @@ const finalCodes: readonly string[] = [
 ];
 
 /** Ownership and reachability errors are transient; store errors and bugs are not. */
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return error instanceof CodedError && !finalCodes.includes(error.code);
 }
 

@@ -9,7 +9,8 @@
  */
 import { ByteFormatError, ByteReader, ByteWriter, type Clock, CodedError } from '../../lib/base/index.ts';
 import { decodeWriteBatch, type WriteBatch } from '../../lib/model/index.ts';
-import { actorErrorCodes } from '../shards/index.ts';
+import type { ShardBatch } from '../../lib/rpc/index.ts';
+import { actorErrorCodes, type WriteKind } from '../shards/index.ts';
 import { type ReplicaBatch, ReplicaBatches, SentRecords } from '../tsdb/index.ts';
 
 const referringVersion = 3;
@@ -32,11 +33,20 @@ const spareIds = 1 << 16;
 /** It also ends one that has brought so many bytes of refused series, whose labels it would keep. */
 const refusedBytesMax = { min: 1 << 19, perSeries: 20 };
 
-/** See RouteOptions. */
-interface Origin {
-  readonly hasSenders?: boolean;
-  readonly isRuleResult?: boolean;
-  readonly isLate?: boolean;
+const kindFlags: Partial<Record<WriteKind, number>> = {
+  redundantClient: sendersFlag,
+  held: sendersFlag | lateFlag,
+  rule: ruleResultFlag,
+  lateScrape: lateFlag,
+};
+
+/** Kinds that differ only in `mayWait` are not told apart: the sender waits for the response. */
+export function kindOf(header: ShardBatch, { flags = 0 }: ReceivedBatch): WriteKind {
+  if (header.bypassOutOfOrder) return flags & lateFlag ? 'lateScrape' : 'merge';
+  if (flags & sendersFlag) return flags & lateFlag ? 'held' : 'redundantClient';
+  if (header.isAcknowledged) return 'client';
+  if (flags & ruleResultFlag) return 'rule';
+  return header.lastDeletion === undefined ? 'internal' : 'generated';
 }
 
 interface OutgoingStream {
@@ -66,7 +76,7 @@ export class SentBatches {
     shard: number,
     batch: WriteBatch,
     isRepeated = false,
-    { hasSenders = false, isRuleResult = false, isLate = false }: Origin = {},
+    kind: WriteKind = 'internal',
   ): { readonly bytes: Uint8Array<ArrayBuffer>; readonly stream: number } {
     const nowMs = this.#clock.monotonicMs();
     let stream = this.#streams.get(shard);
@@ -80,9 +90,7 @@ export class SentBatches {
     writer.u8(referringVersion);
     writer.u32(this.#sender);
     writer.varint(stream.number);
-    const origin =
-      (hasSenders ? sendersFlag : 0) | (isRuleResult ? ruleResultFlag : 0) | (isLate ? lateFlag : 0);
-    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | origin);
+    writer.u8((begins ? beginsFlag : 0) | (isRepeated ? repeatedFlag : 0) | (kindFlags[kind] ?? 0));
     try {
       this.#records.write(writer, batch, stream.number);
     } catch (error) {
@@ -98,8 +106,9 @@ export class SentBatches {
   }
 }
 
-export interface ReceivedBatch extends Origin, Partial<Pick<ReplicaBatch, 'encoded' | 'release'>> {
+export interface ReceivedBatch extends Partial<Pick<ReplicaBatch, 'encoded' | 'release'>> {
   readonly batch: WriteBatch;
+  readonly flags?: number;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
   /** Call with the number of its samples that a limit has refused. */
@@ -155,9 +164,7 @@ export class ReceivedBatches {
         release,
         limited: (samples) => this.#noteRefused(key, (bytes.length * samples) / batch.refs.length),
         isRepeated: (flags & repeatedFlag) !== 0,
-        hasSenders: (flags & sendersFlag) !== 0,
-        isRuleResult: (flags & ruleResultFlag) !== 0,
-        isLate: (flags & lateFlag) !== 0,
+        flags,
       };
     } catch (cause) {
       if (!(cause instanceof CodedError) && !(cause instanceof ByteFormatError)) throw cause;

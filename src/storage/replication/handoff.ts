@@ -276,7 +276,7 @@ export class Handoff {
       // Notes follow the samples that they refer to.
       if (notes.length > 0) {
         const batch = { ...new WriteBatchBuilder().finish(), metadata: notes };
-        await this.#router.write(shard, batch, { handOverEpoch: 0, lastDeletion: 0 });
+        await this.#router.write(shard, batch, { kind: 'merge', epoch: 0, lastDeletion: 0 });
       }
     } catch (error) {
       if (isOver()) return false;

@@ -21,10 +21,16 @@ import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { ActorContext, ActorProps, ActorRef, Behavior, ReplyTo } from '../../lib/runtime/index.ts';
 import {
   actorErrorCodes,
+  assertFence,
+  assertOwner,
   type ClusterView,
+  dropsDeleted,
   missedDeletionError,
   notOwnerError,
   tableValidMs,
+  type Write,
+  type WriteFence,
+  writeKinds,
 } from '../shards/index.ts';
 import {
   type BlockCopy,
@@ -189,7 +195,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     if (operation.type !== 'append' || held.some(({ type }) => type !== 'awaitDeletions')) return false;
     const pending = this.#deps.view.deletions.after(this.#lastDeletion);
     const newestMs = pending.reduce((max, { toMs }) => Math.max(max, toMs), Number.NEGATIVE_INFINITY);
-    return operation.batches.every(({ timestamps }) => timestamps.every((timeMs) => timeMs > newestMs));
+    return operation.writes.every(({ batch }) => batch.timestamps.every((timeMs) => timeMs > newestMs));
   }
 
   #start(message: Operation): void {
@@ -211,26 +217,8 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
   #apply(change: Operation): Promise<unknown> {
     const nowMs = this.#context.clock.nowMs();
     switch (change.type) {
-      case 'append': {
-        const { batches, epoch, bypassOutOfOrder, mayWait = false, isRepeated = false } = change;
-        const isRuleResult = change.isRuleResult === true;
-        const [{ view }, { lastDeletion }] = [this.#deps, change];
-        if ((lastDeletion ?? 0) > view.deletions.last) return Promise.reject(missedDeletionError(view.self));
-        return this.#store.appendAll(batches, {
-          missedDeletions: lastDeletion === undefined ? undefined : () => view.deletions.after(lastDeletion),
-          epoch,
-          bypassOutOfOrder,
-          isLate: change.isLate === true,
-          mayWait,
-          isRepeated,
-          isRuleResult,
-          mayBeLiveElsewhere: change.mayBeLiveElsewhere,
-          encoded: change.encoded,
-          precondition: change.precondition,
-          earlierTotals: change.earlierTotals,
-          nowMs,
-        });
-      }
+      case 'append':
+        return this.#append(change, nowMs);
       case 'frames':
         return this.#receiver.take(change.frames);
       case 'probe':
@@ -238,10 +226,12 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       case 'checkpoint':
         return Promise.resolve(this.#store.syncTarget.checkpoint(change.sequence, change.stamp));
       case 'addBlock':
-        return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy }).catch((error) => {
-          this.#syncAgain();
-          throw error;
-        });
+        return this.#addBlock({ lastDeletion: this.#lastDeletion, ...change.copy }, change.fence).catch(
+          (error) => {
+            this.#syncAgain();
+            throw error;
+          },
+        );
       case 'shareBlock':
         return this.#passOn(change.copy);
       case 'saveNotes':
@@ -262,6 +252,37 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       case 'barrier':
         return Promise.resolve();
     }
+  }
+
+  async #append(
+    { writes, options }: Extract<Operation, { type: 'append' }>,
+    nowMs: number,
+  ): Promise<unknown> {
+    const { view } = this.#deps;
+    const write = writes[0] as Write;
+    const { kind, fence } = write;
+    const { isAcknowledged = false, isMerged = false, mayWait = false } = writeKinds[kind];
+    const batches = writes.map(({ batch }) => batch);
+    const outcomes = await this.#store.appendAll(batches, {
+      precondition: () => {
+        for (const one of writes) assertFence(view, one);
+        options?.precondition?.();
+      },
+      missedDeletions: dropsDeleted(write) ? () => view.deletions.after(fence.lastDeletion) : undefined,
+      epoch: write.epoch ?? fence.epoch,
+      bypassOutOfOrder: options?.bypassOutOfOrder ?? isMerged,
+      isLate: kind !== 'merge',
+      // A client resends a request whose response it did not get.
+      isRepeated: write.isRepeated || isAcknowledged,
+      isRuleResult: kind === 'rule',
+      encoded: writes.length === 1 ? write.encoded : undefined,
+      earlierTotals: options?.earlierTotals,
+      mayBeLiveElsewhere: options?.mayBeLiveElsewhere,
+      mayWait,
+      nowMs,
+    });
+    assertOwner(view, fence);
+    return outcomes;
   }
 
   #compare({ shard, purpose, stamps }: Probe): ProbeResult {
@@ -413,7 +434,8 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     }
   }
 
-  async #addBlock(copy: BlockCopy): Promise<void> {
+  async #addBlock(copy: BlockCopy, fence: WriteFence | undefined): Promise<void> {
+    if (fence !== undefined) assertOwner(this.#deps.view, fence);
     const hasBlock = await this.#passOn(copy);
     const passOn = async (): Promise<void> => {
       this.#hasBlock = hasBlock;

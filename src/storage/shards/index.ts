@@ -78,3 +78,13 @@ export {
 } from './store_layout.ts';
 export { isListed, tableValidMs } from './table_view.ts';
 export { WorkerConnections } from './worker_connections.ts';
+export {
+  assertFence,
+  assertOwner,
+  dropsDeleted,
+  fenceOf,
+  needsExactPlacement,
+  type Write,
+  type WriteFence,
+} from './write_fence.ts';
+export { type WriteKind, type WriteOrigin, writeKinds } from './write_kinds.ts';

@@ -1,11 +1,12 @@
 /** The changes of a shard. Its ShardActor (src/storage/replication/shard_actor.ts) starts them in the order in which they arrive. */
-import type { Matcher, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
+import type { Matcher } from '../../lib/model/index.ts';
 import type { ReplyTo } from '../../lib/runtime/index.ts';
 import type { AppendOptions, AppendOutcome, BlockCopy, Stamp } from '../tsdb/index.ts';
+import type { Write, WriteFence } from './write_fence.ts';
 
 export type ShardChange =
   /** Stores a block on the owner and its in-sync replicas. */
-  | { readonly type: 'addBlock'; readonly copy: BlockCopy }
+  | { readonly type: 'addBlock'; readonly copy: BlockCopy; readonly fence?: WriteFence }
   /** Sends a block that the owner has to its in-sync replicas. */
   | { readonly type: 'shareBlock'; readonly copy: BlockCopy }
   /** Answered once the replica has applied all deletions that the worker knows. */
@@ -30,19 +31,12 @@ export type ShardMessage =
   /** Answered when the in-sync replicas have the batches. See ShardStore.appendAll. */
   | {
       readonly type: 'append';
-      readonly batches: readonly WriteBatch[];
-      readonly epoch: number;
-      readonly bypassOutOfOrder: boolean;
-      readonly isLate?: boolean;
-      /** Set if the batch was read from another replica, or is resent: the last deletion that was applied to it. */
-      readonly lastDeletion?: number | undefined;
-      readonly mayWait?: boolean;
-      readonly isRepeated?: boolean;
-      readonly isRuleResult?: boolean;
-      readonly mayBeLiveElsewhere?: AppendOptions['mayBeLiveElsewhere'];
-      readonly encoded?: AppendOptions['encoded'];
-      readonly precondition?: AppendOptions['precondition'];
-      readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
+      /** Several only if they are of one kind, and share a round. */
+      readonly writes: readonly Write[];
+      readonly options?: Pick<
+        AppendOptions,
+        'bypassOutOfOrder' | 'earlierTotals' | 'mayBeLiveElsewhere' | 'precondition'
+      >;
       readonly replyTo: ReplyTo<AppendOutcome[]>;
     }
   | (ShardChange & { readonly replyTo: ReplyTo<void> });

@@ -2,7 +2,13 @@
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import type { SeriesColumns } from '../../lib/model/index.ts';
 import type { Router } from '../ingest/index.ts';
-import { type ClusterView, type HostedShards, notOwnerError } from '../shards/index.ts';
+import {
+  assertOwner,
+  type ClusterView,
+  fenceOf,
+  type HostedShards,
+  type WriteFence,
+} from '../shards/index.ts';
 import {
   blockRangeMs,
   compareMetricFirst,
@@ -48,13 +54,17 @@ export class ShardWrites {
     const { view, hosted, router } = this.#deps;
     const { shard, mode } = request;
     const block = openBlock(bytes, pausing.clock.nowMs());
-    const { placedSince } = view;
+    const fence = fenceOf(view, shard);
+    const { placedSince } = fence;
     if (request.placedSince > placedSince) throw unavailable('the placement rules have not arrived yet');
     const assertReady = (): void => {
       assertSameShards(request, view);
       if (!view.hasQuorum) throw unavailable('the cluster has no quorum');
       if (view.placedSince !== placedSince) throw unavailable('the placement rules have changed');
-      if (mode !== 'check' && !view.owns(shard)) throw notOwnerError(shard, view.self);
+      if (mode !== 'check') {
+        assertOwner(view, fence);
+        router.own.requireReplicas(shard);
+      }
       if (view.table.shards[shard]?.inSync.includes(view.self) !== true)
         throw unavailable(`shard ${shard} is not in sync here`);
     };
@@ -77,15 +87,13 @@ export class ShardWrites {
       const isWanted = mode === 'always' || (mode === 'ifMissing' && counts.added > 0);
       const added = isWanted && keep !== undefined ? await blockOf(block, kept, pausing) : block;
       assertReady();
-      if (isWanted && added !== undefined) await this.#store(shard, added);
+      if (isWanted && added !== undefined) await this.#store(fence, added);
       assertReady();
       return counts;
     };
     assertReady();
     try {
-      return await (mode === 'check'
-        ? compareAndStore()
-        : router.own.withReplicas(shard, true, compareAndStore));
+      return await compareAndStore();
     } catch (error) {
       if (error instanceof Misplaced) return { ...nothing, isMisplaced: true };
       throw error;
@@ -107,12 +115,13 @@ export class ShardWrites {
     }
   }
 
-  async #store(shard: number, { copy }: PortableBlock): Promise<void> {
+  async #store(fence: WriteFence, { copy }: PortableBlock): Promise<void> {
     const { view, hosted } = this.#deps;
+    const { shard } = fence;
     // The blocks of the handoff and this one would displace each other.
     if (view.table.shards[shard]?.holders.some((node) => view.isLive(node)) === true)
       throw unavailable(`shard ${shard} has a pending handoff`);
-    await hosted.change(shard, { type: 'addBlock', copy });
+    await hosted.change(shard, { type: 'addBlock', copy, fence });
   }
 }
 

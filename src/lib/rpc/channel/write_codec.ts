@@ -12,13 +12,13 @@ export interface ShardBatch {
   /** The table version that introduced the placement rules used to choose the shard; 0 if there are none. */
   readonly placedSince: number;
   /** The write will be acknowledged to a client as durable. */
-  readonly isPromised: boolean;
+  readonly isAcknowledged: boolean;
   /** Of handed-off data: the number of the last deletion that was applied to it. Default 0. */
   readonly lastDeletion?: number | undefined;
 }
 
 const bypassFlag = 1;
-const promiseFlag = 2;
+const acknowledgedFlag = 2;
 const deletionFlag = 4;
 
 /** Writers are reused, because allocating costs more than encoding. */
@@ -62,7 +62,7 @@ export function decodeShardBatches(payload: Uint8Array): ShardBatch[] {
 function writeBatchHeader(into: ByteWriter, one: ShardBatch): void {
   into.u8(
     (one.bypassOutOfOrder ? bypassFlag : 0) |
-      (one.isPromised ? promiseFlag : 0) |
+      (one.isAcknowledged ? acknowledgedFlag : 0) |
       (one.lastDeletion === undefined ? 0 : deletionFlag),
   );
   into.varint(one.shard);
@@ -78,7 +78,7 @@ function readShardBatch(reader: ByteReader): ShardBatch {
     epoch: reader.varint(),
     placedSince: reader.varint(),
     bypassOutOfOrder: (flags & bypassFlag) !== 0,
-    isPromised: (flags & promiseFlag) !== 0,
+    isAcknowledged: (flags & acknowledgedFlag) !== 0,
     lastDeletion: (flags & deletionFlag) === 0 ? undefined : reader.varint(),
     batch: reader.block(),
   };

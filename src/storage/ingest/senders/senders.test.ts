@@ -19,6 +19,7 @@ import {
   type HostedShards,
   type PeerChannel,
   type ShardMessage,
+  type Write,
 } from '../../shards/index.ts';
 import { openStoreDirectory } from '../../tsdb/index.ts';
 import { storeOptions } from '../../tsdb/testing/fixtures.ts';
@@ -44,8 +45,15 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
   const state = { failures: 0, warnings: 0 };
   const ask = async (make: () => Extract<ShardMessage, { type: 'append' }>) => {
     if (state.failures-- > 0) throw new Error('the disk is full');
-    const { batches, epoch, bypassOutOfOrder, isRepeated = false } = make();
-    return store.appendAll(batches, { epoch, bypassOutOfOrder, isRepeated, nowMs: clock.nowMs() });
+    const { writes, options } = make();
+    const { batch, fence, isRepeated } = writes[0] as Write;
+    const bypassOutOfOrder = options?.bypassOutOfOrder === true;
+    return store.appendAll([batch], {
+      epoch: fence.epoch,
+      bypassOutOfOrder,
+      isRepeated,
+      nowMs: clock.nowMs(),
+    });
   };
   const hosted = {
     isMine: () => true,
@@ -60,7 +68,7 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
     return { view, router: new Router(view, hosted, peers, clock, seededRandom(1), select, 1, log) };
   };
   const [n1, n2] = [node('n1'), node('n2')];
-  const received: ReceivedWrites = new ReceivedWrites(n2.view, hosted, n2.router, clock);
+  const received: ReceivedWrites = new ReceivedWrites(n2.view, n2.router, clock);
   const assign = (owner: string, epoch: number, since = 0, onN2: Partial<ClusterState> = {}): void => {
     const version = n1.view.table.version + 1;
     const table = { version, shards: [singleEntry(owner, epoch)], placement: { since, jobs: [] } };
@@ -86,7 +94,7 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
       if (isHistogram) builder.addHistogram(labels, timeMs, histogram);
       else if (value === 'stale') builder.addFrom(labels, timeMs, marker, 0);
       else builder.add(labels, timeMs, Number(value));
-      unavailable += (await n1.router.ingest(builder.finish(), { hasSenders: true })).unavailable;
+      unavailable += (await n1.router.ingest(builder.finish(), { kind: 'redundantClient' })).unavailable;
     }
     return unavailable;
   };

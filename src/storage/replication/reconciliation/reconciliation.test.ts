@@ -140,7 +140,9 @@ class Pair {
         retainedFromMs: async () => node.retainedFromMs,
         deletions03,
       },
-      router: { write: (_, batch, options) => this.#write(batch, options?.handOverEpoch ?? 0) },
+      router: {
+        write: (_, batch, options) => this.#write(batch, options?.kind === 'merge' ? options.epoch : 0),
+      },
       peers: { execute: async ({ kind, payload }) => [await this.#respond(other, kind, payload)] },
       shareBlock: (_, copy) => this.#receive(other, copy),
     });

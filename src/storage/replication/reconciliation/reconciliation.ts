@@ -173,7 +173,8 @@ export class Reconciliation {
       local.assertNotDeleting();
       // The owner also replicates the samples that it already has.
       const { limited } = await router.write(this.shard, differing.batch, {
-        handOverEpoch: differing.epoch,
+        kind: 'merge',
+        epoch: differing.epoch,
         lastDeletion,
       });
       if (limited > 0) throw new CodedError('unavailable', `the owner has no room for ${limited} samples`);

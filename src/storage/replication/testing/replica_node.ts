@@ -5,7 +5,13 @@ import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import { type ActorRef, ActorSystem } from '../../../lib/runtime/index.ts';
 import { type DeterministicScheduler, TestInbox } from '../../../lib/runtime/testing/index.ts';
-import { ClusterView, type ControlMessage, type PeerChannel, type ShardMessage } from '../../shards/index.ts';
+import {
+  ClusterView,
+  type ControlMessage,
+  fenceOf,
+  type PeerChannel,
+  type ShardMessage,
+} from '../../shards/index.ts';
 import type { AppendOutcome, ShardStore } from '../../tsdb/index.ts';
 import { FollowedShards } from '../followed_shards.ts';
 import { decodeFrames, type ReplicaFrame } from '../frames.ts';
@@ -107,8 +113,16 @@ export class ReplicaNode {
   }
 
   async append(batch: WriteBatch, lastDeletion?: number, bypassOutOfOrder = false): Promise<AppendOutcome> {
+    const kind = bypassOutOfOrder || lastDeletion !== undefined ? 'merge' : 'internal';
+    const write = {
+      kind,
+      batch,
+      fence: fenceOf(this.view, 0, lastDeletion),
+      epoch: 1,
+      isRepeated: false,
+    } as const;
     const [outcome] = await this.actor.ask<AppendOutcome[]>(
-      (replyTo) => ({ type: 'append', batches: [batch], epoch: 1, bypassOutOfOrder, lastDeletion, replyTo }),
+      (replyTo) => ({ type: 'append', writes: [write], options: { bypassOutOfOrder }, replyTo }),
       600_000,
     );
     return outcome as AppendOutcome;

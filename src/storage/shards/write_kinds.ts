@@ -1,0 +1,43 @@
+/** The kinds of write, and how the owner treats each. */
+
+/** `lastDeletion` is the last one that was known when the samples were produced or read. `epoch` is their sample epoch. */
+export type WriteOrigin =
+  | { readonly kind: 'client' | 'redundantClient' | 'internal' | 'notes' }
+  | { readonly kind: 'scrape' | 'generated' | 'rule' | 'held'; readonly lastDeletion: number }
+  | { readonly kind: 'lateScrape' | 'merge'; readonly lastDeletion: number; readonly epoch: number };
+
+export type WriteKind = WriteOrigin['kind'];
+
+interface WriteRules {
+  /** What happens to samples that a deletion after the fence's matches. */
+  readonly ifDeleted: 'keep' | 'retry' | 'drop' | 'dropIfRepeated';
+  /** A client gets an acknowledgement, so `--cluster.min-insync` applies. */
+  readonly isAcknowledged?: true;
+  /** The owner chooses between redundant senders. */
+  readonly hasSenders?: true;
+  /** The samples are merged at any age. */
+  readonly isMerged?: true;
+  /** The write may be delayed to save work. */
+  readonly mayWait?: true;
+}
+
+export const writeKinds: Readonly<Record<WriteKind, WriteRules>> = {
+  /** Remote write and OTLP. A delayed attempt may have been given up, and its retry acknowledged and deleted. */
+  client: { ifDeleted: 'retry', isAcknowledged: true },
+  /** The same under `ha_senders`. */
+  redundantClient: { ifDeleted: 'retry', isAcknowledged: true, hasSenders: true },
+  /** Samples of a standby sender that an owner resends. The choice of the sender applies the deletions. */
+  held: { ifDeleted: 'keep', hasSenders: true },
+  scrape: { ifDeleted: 'dropIfRepeated', mayWait: true },
+  /** A piece of a long scrape, or the results of a restricted rule. */
+  generated: { ifDeleted: 'dropIfRepeated' },
+  /** Exempt from series limits. */
+  rule: { ifDeleted: 'dropIfRepeated' },
+  /** A scrape that a later one has overtaken. */
+  lateScrape: { ifDeleted: 'drop', isMerged: true },
+  /** Data of another replica. An owner has accepted it before, so no limit on new series applies. */
+  merge: { ifDeleted: 'drop', isMerged: true },
+  /** Pushed groups and staleness markers. */
+  internal: { ifDeleted: 'keep' },
+  notes: { ifDeleted: 'keep', mayWait: true },
+};
