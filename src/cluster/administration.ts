@@ -3,7 +3,7 @@
 import { type Clock, errorText, type Logger } from '../lib/base/index.ts';
 import { type Consensus, proposalDeadlineMs } from './consensus.ts';
 import type { GroupNode } from './control/group_node.ts';
-import { gapsOfForgetting } from './control/lost_shards.ts';
+import { forgetCommands } from './control/lost_shards.ts';
 import { refusalOf, type SettableStatus } from './control/members.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import { isLiving } from './gossip/types.ts';
@@ -53,11 +53,19 @@ export class Administration {
     const isDrained = members.committed().some((each) => each.id === nodeId && each.status === 'drained');
     if (status === 'forgotten' && !isDrained && seen !== undefined && isLiving(seen.state))
       throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
-    const losses = status === 'forgotten' && gapsOfForgetting(node.state, nodeId, seen, nowMs);
-    if (losses) await raft.propose(losses);
-    await raft.propose({ kind: 'setMember', nodeId, status });
-    const reason = refusalOf(node.state, nodeId, status);
-    if (reason !== undefined) throw new ProposalError(proposalErrorCodes.refused, reason);
+    do {
+      const change = { kind: 'setMember', nodeId, status } as const;
+      for (const command of status === 'forgotten'
+        ? forgetCommands(node.state, nodeId, seen, nowMs)
+        : [change])
+        await raft.propose(command);
+      const reason = refusalOf(node.state, nodeId, status);
+      if (reason !== undefined) throw new ProposalError(proposalErrorCodes.refused, reason);
+      // The loss is void if other shards have come to rely on the node meanwhile.
+    } while (
+      status === 'forgotten' &&
+      members.committed().some((one) => one.id === nodeId && one.status !== status)
+    );
     if (status === 'forgotten') membership.forget(nodeId);
   }
 

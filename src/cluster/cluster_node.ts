@@ -25,6 +25,7 @@ import { Shards } from './shards.ts';
 import { type Resources, Startup } from './startup.ts';
 import { Subscribers } from './subscribers.ts';
 import type { UnlistedData } from './unlisted_data.ts';
+import type { VerificationNote } from './verification_note.ts';
 
 /** Starts the listener and joins the cluster. Rejects on an unusable option, disk or address, or if `ready` rejects. */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {
@@ -48,6 +49,7 @@ export class ClusterNode implements AllParts {
   readonly placement: PlacementReporter;
   readonly unlisted: UnlistedData;
   readonly pendingGaps: PendingGaps;
+  readonly verification: VerificationNote;
   readonly diskState: DiskState;
   readonly problems: Problems;
   readonly #options: ClusterOptions;
@@ -69,6 +71,7 @@ export class ClusterNode implements AllParts {
     this.problems = resources.problems;
     this.unlisted = resources.unlisted;
     this.pendingGaps = resources.gaps;
+    this.verification = resources.verification;
     this.events = new Subscribers(log, (hooks) => this.#replay(hooks));
 
     const membership = this.#newMembership();
@@ -127,11 +130,15 @@ export class ClusterNode implements AllParts {
     if (this.shards.provisional.hasOtherOwners) await this.admin.resignIfNeededForQuorum();
     await this.admin.stepDown();
     await this.#membership.leave();
-    await this.stop();
+    await this.#stop(true);
   }
 
   /** Stops at once, as if it had died. */
-  async stop(): Promise<void> {
+  stop(): Promise<void> {
+    return this.#stop(false);
+  }
+
+  async #stop(isClean: boolean): Promise<void> {
     if (this.#stopped) return;
     this.#stopped = true;
     this.raft.stop();
@@ -147,6 +154,7 @@ export class ClusterNode implements AllParts {
     await group.stop();
     pool.close();
     healthPool.close();
+    if (isClean) await this.verification.noteCleanStop();
     await storage.close();
   }
 

@@ -5,12 +5,13 @@
  */
 import { type Clock, errorText, type Logger, type Problem } from '../lib/base/index.ts';
 import { type KnownGap, withGap, withoutDiskOf } from '../lib/model/index.ts';
-import type { ControlCommand } from './control/commands.ts';
+import type { ControlCommand, MemberChange } from './control/commands.ts';
 import { changeGaps } from './control/gap_entries.ts';
 import type { GroupNode } from './control/group_node.ts';
-import { shardsLostWithCopy, shardsLostWithDisk, shardsLostWithPower } from './lost_disk.ts';
+import { lossCommands } from './control/lost_shards.ts';
+import { diskMarkKey, ownSamples, shardsLostWithCopy } from './lost_disk.ts';
 import type { ClusterOptions } from './options.ts';
-import type { ShardTable } from './ring/shard_table.ts';
+import { type ShardTable, shardsRelyingOn } from './ring/shard_table.ts';
 import type { ClusterStorage, Note } from './storage/level_storage.ts';
 
 interface Deps {
@@ -153,39 +154,25 @@ export class DiskReporter {
   }
 
   async #tell(node: GroupNode): Promise<void> {
-    const { log, propose, catchUp } = this.#deps;
-    const nodeId = this.#nodeId;
+    const { log, catchUp } = this.#deps;
     try {
       // A table from before this node joined says nothing about its disk.
       if (!(await catchUp())) return;
       const { table } = node.state;
       const loss = allLosses.find((one) => this.#losses.has(one));
       if (loss === undefined) return;
-      if (loss === 'lostSoleVoter') {
-        const { shards = [] } = table ?? {};
-        await this.#recordGap(
+      if (table === undefined) this.#settle(loss);
+      else if (loss === 'freshDisk') await this.#reportDisk(node, table);
+      else if (loss === 'lostPower') await this.#reportPower(node, table);
+      else {
+        // A sole voter, or a node without a quorum, may have been the only replica of any shard.
+        const all = { numbers: [...table.shards.keys()], of: table.shards.length };
+        const emptied = loss === 'lostSoleVoter' ? this.#losses.get(loss) : undefined;
+        await this.#commit(
           node,
-          { numbers: [...shards.keys()], of: shards.length },
-          this.#losses.get(loss),
+          emptied === undefined ? this.#powerGaps(all) : this.#diskGaps(all, 0, emptied),
+          emptied,
         );
-        this.#settle(loss);
-      } else if (table === undefined) this.#settle(loss);
-      else if (loss === 'freshDisk') {
-        const numbers = shardsLostWithDisk(node.state, nodeId);
-        await this.#recordGap(node, { numbers, of: table.shards.length });
-        if (numbers.length === 0 && isReliedOn(table, nodeId))
-          log.warn('The data directory is new; restoring its shards from other replicas');
-        // No effect if the table has changed meanwhile. Reported even if the table does not name this node, because
-        // peers may remember one that did.
-        await propose({ kind: 'diskLost', nodeId, version: table.version });
-      } else if (loss === 'lostUnlisted') {
-        // Without a quorum, this node may have been the only replica of any shard.
-        await this.#recordPowerGap(node, [...table.shards.keys()], table.shards.length);
-        this.#settle(loss);
-      } else {
-        if (this.#lostWithCopy !== undefined) await this.#recordGap(node, this.#lostWithCopy);
-        await propose({ kind: 'powerLost', nodeId });
-        await this.#recordPowerLoss(node);
         this.#settle(loss);
       }
     } catch (error) {
@@ -193,52 +180,64 @@ export class DiskReporter {
     }
   }
 
-  /** Must precede the change of the table, after which nothing shows which shards this node had. */
-  async #recordGap(
-    node: GroupNode,
-    shards: NonNullable<KnownGap['shards']>,
-    nodeId = this.#nodeId,
-  ): Promise<void> {
-    const { clock, log } = this.#deps;
-    const gap = {
-      cause: 'disk_lost',
-      fromMs: 0,
-      toMs: clock.nowMs(),
-      nodes: [nodeId],
-      shards,
-    } as const;
-    const isLost = shards.numbers.length > 0;
-    await this.#changeGaps(node, (known) => {
-      const gaps = withoutDiskOf(known, nodeId);
-      return isLost ? withGap(gaps, gap) : gaps;
-    });
-    if (isLost)
-      log.error(
-        { shards: shards.numbers.length },
-        'Samples that no other node has were lost with the data directory',
-      );
-  }
-
-  #recordPowerLoss(node: GroupNode): Promise<void> {
-    const current = node.state.table?.shards ?? [];
-    // The report may have arrived here as part of a snapshot.
-    const shards = node.disks.tableAtPowerReport?.shards ?? current;
-    const lost = shardsLostWithPower(shards, current, this.#nodeId).filter(
-      (shard) => !node.disks.leftWithData.has(shard),
+  /** Reported even if the table does not name this node, because peers may remember one that did. */
+  #reportDisk(node: GroupNode, table: ShardTable): Promise<void> {
+    const nodeId = this.#nodeId;
+    const isNewNode = node.state.get('feature', diskMarkKey(nodeId)) === undefined;
+    const gaps = (isNewNode ? [] : [...ownSamples(node.state, nodeId)]).flatMap(([fromMs, numbers]) =>
+      this.#diskGaps({ numbers, of: table.shards.length }, fromMs),
     );
-    return this.#recordPowerGap(node, lost, shards.length);
+    if (gaps.length === 0 && isReliedOn(table, nodeId))
+      this.#deps.log.warn('The data directory is new; restoring its shards from other replicas');
+    return this.#commit(node, gaps, nodeId, { kind: 'diskLost', nodeId, version: table.version });
   }
 
-  async #recordPowerGap(node: GroupNode, numbers: readonly number[], of: number): Promise<void> {
-    const [fromMs, toMs] = [this.#lostPowerSinceMs, this.#deps.clock.nowMs()];
-    if (fromMs === undefined || fromMs > toMs || numbers.length === 0) return;
-    const gap = { cause: 'power_lost', fromMs, toMs, shards: { numbers, of } } as const;
-    await this.#changeGaps(node, (gaps) => withGap(gaps, gap));
+  async #reportPower(node: GroupNode, table: ShardTable): Promise<void> {
+    const [nodeId, { disks, state }] = [this.#nodeId, node];
+    const own = new Set([...ownSamples(state, nodeId).values()].flat());
+    const relying = shardsRelyingOn(table, nodeId);
+    const numbers = relying.filter((shard) => own.has(shard) && !disks.leftWithData.has(shard));
+    const gaps = [
+      ...this.#diskGaps(this.#lostWithCopy, 0),
+      ...this.#powerGaps({ numbers, of: table.shards.length }),
+    ];
+    await this.#commit(node, gaps, this.#lostWithCopy && nodeId, { kind: 'powerLost', nodeId });
+    // Another node's report may have come first, and left this one as the last in sync.
+    const atReport = disks.tableAtPowerReport;
+    if (atReport && shardsRelyingOn(atReport, nodeId).every((shard) => relying.includes(shard)))
+      this.#settle('lostPower');
+    disks.tableAtPowerReport = undefined;
   }
 
-  async #changeGaps({ state }: GroupNode, change: Parameters<typeof changeGaps>[1]): Promise<void> {
-    const command = changeGaps(state.entries('feature'), change);
-    if (command !== undefined) await this.#deps.propose(command);
+  #diskGaps(shards: KnownGap['shards'], fromMs: number, nodeId = this.#nodeId): KnownGap[] {
+    const toMs = Math.max(fromMs, this.#deps.clock.nowMs());
+    return shards?.numbers.length ? [{ cause: 'disk_lost', fromMs, toMs, nodes: [nodeId], shards }] : [];
+  }
+
+  #powerGaps(shards: NonNullable<KnownGap['shards']>): KnownGap[] {
+    const [fromMs = Infinity, toMs] = [this.#lostPowerSinceMs, this.#deps.clock.nowMs()];
+    return fromMs <= toMs && shards.numbers.length > 0 ? [{ cause: 'power_lost', fromMs, toMs, shards }] : [];
+  }
+
+  /** `emptied` can no longer end the gaps that wait for its return. */
+  async #commit(
+    { state }: GroupNode,
+    added: readonly KnownGap[],
+    emptied = '',
+    change?: MemberChange,
+  ): Promise<void> {
+    const { log, propose } = this.#deps;
+    const withLoss = (known: readonly KnownGap[]) => added.reduce(withGap, withoutDiskOf(known, emptied));
+    const commands = change
+      ? lossCommands(state, change, withLoss)
+      : [changeGaps(state.entries('feature'), withLoss)];
+    for (const command of commands) if (command !== undefined) await propose(command);
+    for (const { cause, shards } of added)
+      if (cause === 'disk_lost')
+        log.error(
+          { shards: shards?.numbers.length },
+          'Samples that no other node has were lost with the data directory',
+        );
   }
 
   #settle(loss: Loss): void {

@@ -29,6 +29,7 @@ export {
 } from './control/commands.ts';
 export { deletionKey, deletionNumber, lastDeletionNumber } from './control/deletion_entries.ts';
 export { changeGaps, gapsIn } from './control/gap_entries.ts';
+export { noOwnSamplesMs } from './control/handoff_starts.ts';
 export { maintenanceKey, setMaintenance } from './control/maintenance.ts';
 export { castsVote, majorityVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
@@ -45,6 +46,7 @@ export {
   unlimitedMs,
 } from './control/settings.ts';
 export { spreadKey, spreadRules } from './control/spread_rules.ts';
+export type { ShardSet } from './control/verifications.ts';
 export type { ClusterDeps } from './deps.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { startingMembers } from './gossip/starting.ts';
@@ -79,5 +81,6 @@ export {
 } from './ring/shard_table.ts';
 export { firstShardCount, shardsMax, splitCount, storedShard, unknownSplit } from './ring/split.ts';
 export { readersOf } from './ring/sync_set.ts';
+export type { Comparison, Evidence, VerificationTask } from './ring/verification.ts';
 export { startCluster } from './start_cluster.ts';
 export { VoteProposer } from './vote_proposer.ts';

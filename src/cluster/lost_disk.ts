@@ -6,8 +6,9 @@
  */
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlState } from './control/control_state.ts';
+import { handoffStartMs, noOwnSamplesMs } from './control/handoff_starts.ts';
 import { nodeOf } from './raft/raft_id.ts';
-import type { ShardEntry, ShardTable } from './ring/shard_table.ts';
+import { type ShardTable, shardsRelyingOn } from './ring/shard_table.ts';
 
 export const diskMarkKey = (nodeId: string): string => `disk/${nodeId}`;
 
@@ -24,10 +25,16 @@ export function markDisk(nodeId: string, mark?: LogMark): ControlCommand {
   return { kind: 'updateEntries', updates: [{ space: 'feature', put }] };
 }
 
+const markOf = (state: Pick<ControlState, 'get'>, nodeId: string): string[] =>
+  new TextDecoder().decode(state.get('feature', diskMarkKey(nodeId))?.payload).split(' ');
+
+/** The Raft ID in the node's mark. Empty if unknown. */
+export const markedDisk = (state: Pick<ControlState, 'get'>, nodeId: string): string =>
+  markOf(state, nodeId)[0] ?? '';
+
 /** The log index in this disk's mark, which its log has reached at least. 0 if unknown. */
 export function markedIndex(state: Pick<ControlState, 'get'>, raftId: string): number {
-  const payload = state.get('feature', diskMarkKey(nodeOf(raftId)))?.payload;
-  const [marked, index] = new TextDecoder().decode(payload).split(' ');
+  const [marked, index] = markOf(state, nodeOf(raftId));
   return marked === raftId ? Number(index) : 0;
 }
 
@@ -39,26 +46,15 @@ export function shardsLostWithCopy({ shards }: ShardTable, nodeId: string): numb
   });
 }
 
-/** For a node with an empty disk: the shards with samples that only its former disk had. */
-export function shardsLostWithDisk(state: Pick<ControlState, 'table' | 'get'>, nodeId: string): number[] {
-  if (state.table === undefined || state.get('feature', diskMarkKey(nodeId)) === undefined) return [];
-  return state.table.shards.flatMap(({ inSync, holders }, shard) => {
-    const wasAlone = inSync.length === 1 && inSync[0] === nodeId;
-    return wasAlone || holders.includes(nodeId) ? [shard] : [];
-  });
-}
-
-/**
- * For a node that has reported a power failure: the shards in which it was the only in-sync replica at the report,
- * because the others lost power too or had left before, and those that a temporary owner has since returned to it.
- */
-export function shardsLostWithPower(
-  atReport: readonly ShardEntry[],
-  current: readonly ShardEntry[],
+/** The samples that only this node may have: the shards, by the time from which it has them. */
+export function ownSamples(
+  state: Pick<ControlState, 'table' | 'get'>,
   nodeId: string,
-): number[] {
-  const isAlone = (entry: ShardEntry | undefined): boolean => entry?.inSync.join() === nodeId;
-  return atReport.flatMap((entry, shard) =>
-    isAlone(entry) || (entry.holders.includes(nodeId) && isAlone(current[shard])) ? [shard] : [],
+): Map<number, number[]> {
+  const startMs = handoffStartMs(state, nodeId);
+  const byStart = Map.groupBy(shardsRelyingOn(state.table, nodeId), (shard) =>
+    state.table?.shards[shard]?.inSync.includes(nodeId) ? 0 : startMs,
   );
+  byStart.delete(noOwnSamplesMs);
+  return byStart;
 }

@@ -12,6 +12,7 @@ import type { QuorumRecovery } from './quorum_recovery.ts';
 import type { Shards } from './shards.ts';
 import type { Subscribers } from './subscribers.ts';
 import type { UnlistedData } from './unlisted_data.ts';
+import type { VerificationNote } from './verification_note.ts';
 
 export interface AllParts {
   readonly nodeId: string;
@@ -27,6 +28,7 @@ export interface AllParts {
   readonly placement: PlacementReporter;
   readonly unlisted: UnlistedData;
   readonly pendingGaps: PendingGaps;
+  readonly verification: VerificationNote;
   readonly diskState: DiskState;
   /** The control thread's problems. */
   readonly problems: Problems;

@@ -60,6 +60,7 @@ export class ProvisionalMode {
   /** The nodes that share the work, sorted by ID. */
   #side: readonly string[] = [];
   #logged: ControlState | undefined;
+  #loggedAtStart: ControlState | undefined;
   /** Computed on first use after the side has changed. */
   #table: ShardTable | undefined;
 
@@ -80,8 +81,18 @@ export class ProvisionalMode {
     return this.#isActive ? this.#side[0] : undefined;
   }
 
+  /** The state by this node's whole log, if that is more than it has applied. */
+  get logged(): ControlState | undefined {
+    return this.#logged;
+  }
+
   /** For a node without a leader: the state to read this space from, if not the applied one. */
   loggedState(space: EntrySpace): ControlState | undefined {
+    // The snapshot alone would bring back logins that have ended.
+    if ((space === 'session' || space === 'audit') && !this.#deps.isCurrent()) {
+      this.#loggedAtStart ??= this.#deps.loggedState();
+      return this.#loggedAtStart;
+    }
     // A restarted node has applied only its snapshot. The policy deletes nothing without a quorum.
     if (space === 'policy' && !this.#deps.isCurrent()) return this.#logged;
     return alertingSpaces.has(space) || isDocumentSpace(space) ? this.#logged : undefined;
@@ -139,6 +150,7 @@ export class ProvisionalMode {
   end(): void {
     this.#isActive = false;
     this.#logged = undefined;
+    this.#loggedAtStart = undefined;
   }
 
   stop(): void {

@@ -1,8 +1,9 @@
 /** Which shard table is in force on this node, and whether it lists all data that is stored here. */
 
-import type { Clock, Logger } from '../lib/base/index.ts';
+import { type Clock, CodedError, type Logger } from '../lib/base/index.ts';
 import type { Calls } from '../lib/rpc/index.ts';
 import type { Consensus } from './consensus.ts';
+import type { NodeShards } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import type { GroupNode } from './control/group_node.ts';
 import type { DiskReporter } from './disk_reporter.ts';
@@ -122,6 +123,24 @@ export class Shards {
   /** Announces that the table lists all data stored here, unless the quorum is lost again. */
   async declaredAll(): Promise<void> {
     if (this.mustDeclare) await this.#cluster.unlisted.settle();
+  }
+
+  /** Commits pending handoffs for this node, whose own samples begin at `fromMs`. Rejects with CodedError. */
+  async reportData(found: Omit<NodeShards, 'nodeId'>, fromMs: number): Promise<void> {
+    const [{ nodeId }, { members, raft }] = [this.#options, this.#cluster];
+    // The report takes this node out of sync. An owner with an empty disk would then record a loss, as the only replica.
+    const entries = this.table()?.shards ?? [];
+    const emptied = found.shards
+      .flatMap((shard) => (entries[shard]?.inSync.includes(nodeId) ? entries[shard].owner : []))
+      .find((id) => members.get(id)?.meta.lacksState === true);
+    if (emptied !== undefined)
+      throw new CodedError('unavailable', `${emptied} has yet to report its new disk`);
+    await raft.propose({
+      kind: 'holderFound',
+      nodeId,
+      ...found,
+      ...(members.hasVersion('0.7') && { fromMs }),
+    });
   }
 
   /** After a recovery, this node may have samples that the new Raft group never heard of. */

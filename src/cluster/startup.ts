@@ -24,6 +24,7 @@ import { StartAnnouncer } from './start_announcer.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import { openClusterStorage } from './storage/recovery.ts';
 import { UnlistedData } from './unlisted_data.ts';
+import { VerificationNote } from './verification_note.ts';
 import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 interface Stored {
@@ -31,6 +32,7 @@ interface Stored {
   readonly disk: DiskReporter;
   readonly unlisted: UnlistedData;
   readonly gaps: PendingGaps;
+  readonly verification: VerificationNote;
   readonly group: RaftGroup;
 }
 
@@ -133,7 +135,8 @@ export class Startup {
     });
     const gaps = await PendingGaps.open({ log, storage });
     const group = await this.#openGroup(storage, pool, unlisted);
-    return { storage, disk, unlisted, gaps, group };
+    const verification = await VerificationNote.open(group.node, { log, storage });
+    return { storage, disk, unlisted, gaps, group, verification };
   }
 
   #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<RaftGroup> {

@@ -4,6 +4,7 @@ import { decodeSeries, encodeSeriesInSteps } from '../../formats/series/index.ts
 import { ByteReader, ByteWriter, CodedError, inSlices } from '../../lib/base/index.ts';
 import {
   isStaleAt,
+  maySelect,
   pickPoints,
   pointsOf,
   type SeriesColumns,
@@ -35,6 +36,8 @@ export interface BackfillPlan {
 interface BackfillPart extends Outcome {
   /** Results that were left out because storage has a sample for their interval. */
   readonly present: number;
+  /** Every step in a `rule_steps` gap of the rule has a result. Absent from 0.6.0. */
+  readonly fillsGaps?: boolean;
   readonly warnings: readonly string[];
   readonly series: readonly SeriesColumns[];
 }
@@ -83,7 +86,7 @@ export async function backfillPart(
 ): Promise<Uint8Array<ArrayBuffer>> {
   const {
     spec,
-    deps: { clock },
+    deps: { clock, queries },
     pace,
   } = evaluations;
   const rule = inDependencyOrder(all)[spec.rule ?? 0];
@@ -98,11 +101,18 @@ export async function backfillPart(
   // Evaluate the preceding step to find the series that go stale at this part's first step.
   await evaluations.record(rule, recorded, { startMs: startMs - intervalMs, endMs: startMs - 1 });
   const [bytesMax, untilMs] = [recorded.bytes + partMax.bytes, clock.monotonicMs() + partMax.durationMs];
+  const gaps = queries.knownGaps.filter(
+    (gap) => gap.cause === 'rule_steps' && maySelect(gap, outputMatchers(rule)),
+  );
+  let fillsGaps = true;
   const outcome = await evaluations.record(rule, recorded, {
     startMs,
     endMs,
     isEnough: () => recorded.bytes > bytesMax,
     isLate: () => clock.monotonicMs() > untilMs,
+    onEmpty: (timeMs) => {
+      fillsGaps &&= gaps.every(({ fromMs, toMs }) => timeMs < fromMs || timeMs > toMs);
+    },
   });
   const stored = await storedResults(rule, startMs - intervalMs, outcome.nextMs - queryOffsetMs, evaluations);
   const series: SeriesColumns[] = [];
@@ -115,7 +125,7 @@ export async function backfillPart(
     if (pace.due) await pace.pause();
   }
   const writer = new ByteWriter();
-  writer.text(JSON.stringify({ ...outcome, present, warnings: [...evaluations.warnings] }));
+  writer.text(JSON.stringify({ ...outcome, present, fillsGaps, warnings: [...evaluations.warnings] }));
   writer.block(await inSlices(encodeSeriesInSteps(series), pace));
   return new Uint8Array(writer.finish());
 }

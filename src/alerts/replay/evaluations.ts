@@ -175,7 +175,7 @@ export class Evaluations {
   record(
     rule: ReplayedRule,
     recorded: RecordedSeries,
-    replay: Omit<Replay, 'evaluate'>,
+    replay: Omit<Replay, 'evaluate'> & { readonly onEmpty?: (timeMs: number) => void },
     delayMs = 0,
   ): Promise<Outcome> {
     const { config, group, queryOffsetMs } = rule;
@@ -189,6 +189,7 @@ export class Evaluations {
       startMs: replay.startMs + queryOffsetMs,
       endMs: replay.endMs + queryOffsetMs,
       evaluate: async (vector, slotMs) => {
+        if (vector.length === 0) replay.onEmpty?.(slotMs - queryOffsetMs);
         const context = { ...this.contextOf(rule, slotMs), query: async () => responseOf(vector) };
         recorded.add(slotMs - queryOffsetMs + delayMs, await recording.evaluate(context));
       },

@@ -28,7 +28,7 @@ export interface ReplaySpec extends TimeRange {
 }
 
 export interface ReplayDeps {
-  readonly queries: Pick<Queries, 'run' | 'parse' | 'plannedReads' | 'select'>;
+  readonly queries: Pick<Queries, 'knownGaps' | 'run' | 'parse' | 'plannedReads' | 'select'>;
   /** The groups that the cluster runs. */
   readonly groups: readonly RuleGroupConfig[];
   readonly options: RuleGroupOptions;

@@ -8,6 +8,8 @@ import type { VectorSample } from './types.ts';
 
 /** Time for a sender that a failover delayed to deliver its backlog. */
 const backlogMs = 5 * 60_000;
+/** Steps that cannot be confirmed within an hour are a gap. */
+const failuresMax = 12;
 /** The last digits of a sum depend on the order of the shards. */
 const toleranceShare = 1e-9;
 
@@ -25,6 +27,8 @@ interface Filled {
   readonly slotMs: number;
   readonly series: number;
   readonly total: number;
+  /** Evaluations that could not read all inputs. */
+  failures: number;
 }
 
 const totalOf = (samples: readonly VectorSample[]): number =>
@@ -64,7 +68,13 @@ export class StepGaps {
     if (rule.config.expr.includes(rule.name)) return;
     const firstSlotMs = this.#filled.get(rule)?.firstSlotMs ?? slotMs;
     if (slotMs - firstSlotMs > backlogMs) return;
-    this.#filled.set(rule, { firstSlotMs, slotMs, series: samples.length, total: totalOf(samples) });
+    this.#filled.set(rule, {
+      firstSlotMs,
+      slotMs,
+      series: samples.length,
+      total: totalOf(samples),
+      failures: 0,
+    });
   }
 
   /** Re-evaluates filled-in steps, because a series that began during the failover may have arrived later. */
@@ -72,12 +82,13 @@ export class StepGaps {
     nowMs: number,
     evaluate: (rule: RecordingRule, slotMs: number) => Promise<VectorSample[] | undefined>,
   ): Promise<void> {
-    for (const [rule, { firstSlotMs, slotMs, series, total }] of this.#filled) {
-      if (nowMs < slotMs + backlogMs) continue;
-      this.#filled.delete(rule);
+    for (const [rule, filled] of this.#filled) {
+      const { firstSlotMs, slotMs, series, total } = filled;
+      if (nowMs < slotMs + backlogMs * (filled.failures + 1)) continue;
       const samples = await evaluate(rule, slotMs).catch(() => undefined);
-      if (samples === undefined) continue;
-      if (samples.length !== series || Math.abs(totalOf(samples) - total) > total * toleranceShare)
+      if (samples === undefined && ++filled.failures < failuresMax) continue;
+      this.#filled.delete(rule);
+      if (samples?.length !== series || Math.abs(totalOf(samples) - total) > total * toleranceShare)
         this.#report('rule_inputs', rule, {
           fromMs: firstSlotMs,
           toMs: slotMs + this.#options.intervalMs - 1,

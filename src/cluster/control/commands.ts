@@ -81,6 +81,18 @@ export interface NodeShards {
   readonly splits?: number;
 }
 
+/** The commands that can give up a node's samples. */
+export type MemberChange =
+  /**
+   * The node has lost its disk, and all the data that the table of this version lists for it. No effect under any
+   * other table.
+   */
+  | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
+  /** The node may have lost its latest writes. Harmless however late it is applied. */
+  | { readonly kind: 'powerLost'; readonly nodeId: string }
+  /** No effect when it is refused; `refusalOf` gives the reason. */
+  | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus };
+
 export type ControlCommand =
   | { readonly kind: 'updateBucket'; readonly change: BucketChange }
   /**
@@ -102,7 +114,11 @@ export type ControlCommand =
       readonly nodeId: string;
     }
   /** The node has data of these shards that the table does not list: written without a quorum, or left by a crash. */
-  | ({ readonly kind: 'holderFound' } & NodeShards)
+  | ({
+      readonly kind: 'holderFound';
+      /** No older sample is among it. From cluster version 0.7. */
+      readonly fromMs?: number;
+    } & NodeShards)
   /**
    * The node, a replica of these shards, joins or leaves their in-sync sets. No effect for a shard whose epoch
    * differs (one is given per shard), or on its owner. A join asserts that the node has every write acknowledged
@@ -117,17 +133,16 @@ export type ControlCommand =
       readonly shards: readonly number[];
       readonly epochs: readonly number[];
     }
-  /**
-   * The node has lost its disk, and all the data that the table of this version lists for it. No effect under any
-   * other table.
-   */
-  | { readonly kind: 'diskLost'; readonly nodeId: string; readonly version: number }
-  /** The node may have lost its latest writes. Harmless however late it is applied. */
-  | { readonly kind: 'powerLost'; readonly nodeId: string }
+  | MemberChange
+  /** Changes the table and the gaps together, if exactly these `shards` rely on the node. From cluster version 0.7. */
+  | {
+      readonly kind: 'recordLoss';
+      readonly change: MemberChange;
+      readonly shards: readonly number[];
+      readonly gaps: readonly EntryUpdate[];
+    }
   /** As `powerLost`, for these shards only. */
   | ({ readonly kind: 'shardsDamaged' } & NodeShards)
-  /** No effect when it is refused; `refusalOf` gives the reason. */
-  | { readonly kind: 'setMember'; readonly nodeId: string; readonly status: SettableStatus }
   | { readonly kind: 'recordNotification'; readonly entry: KeyedEntry }
   | { readonly kind: 'setSilence'; readonly entry: KeyedEntry }
   /** Records a series deletion, so that nodes that missed it apply it too. */
@@ -169,6 +184,7 @@ const kinds = [
   'split',
   'updateBucket',
   'updateEntryIf',
+  'recordLoss',
 ] as const;
 const shardsMax = 65_536;
 
@@ -196,7 +212,13 @@ function writeBody(writer: ByteWriter, command: ControlCommand): void {
     case 'holderFound':
       writer.text(command.nodeId);
       writeList(writer, command.shards, writeNumber);
-      if (command.splits) writer.varint(command.splits);
+      if (command.splits || 'fromMs' in command) writer.varint(command.splits ?? 0);
+      if ('fromMs' in command) writer.varint(command.fromMs);
+      break;
+    case 'recordLoss':
+      writer.block(encodeCommand(command.change));
+      writeList(writer, command.shards, writeNumber);
+      writeList(writer, command.gaps, writeUpdate);
       break;
     case 'split':
       writer.varint(command.from);
@@ -284,8 +306,16 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
         nodeId,
         shards: readNumbers(reader),
         ...(reader.remaining > 0 && { splits: reader.varint() }),
+        ...(reader.remaining > 0 && { fromMs: reader.varint() }),
       };
     }
+    case 'recordLoss':
+      return {
+        kind,
+        change: readMemberChange(reader),
+        shards: readNumbers(reader),
+        gaps: readList(reader, readUpdate),
+      };
     case 'split':
       return {
         kind,
@@ -321,6 +351,12 @@ function readBody(kind: ControlCommand['kind'], reader: ByteReader, version: num
     case 'raiseVersion':
       return { kind, version: reader.varint() };
   }
+}
+
+function readMemberChange(reader: ByteReader): MemberChange {
+  const change = decodeCommand(reader.block());
+  if (change.kind === 'diskLost' || change.kind === 'powerLost' || change.kind === 'setMember') return change;
+  throw new Error(`${change.kind} is no loss`);
 }
 
 function writeUpdate(writer: ByteWriter, update: EntryUpdate): void {

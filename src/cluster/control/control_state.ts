@@ -7,12 +7,12 @@
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import { conflictingJobs, descendantsOf, type Split } from '../../lib/model/index.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
-import { dataNodes, type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
+import { dataNodes, type ShardEntry, type ShardTable, shardsRelyingOn } from '../ring/shard_table.ts';
 import { splitTable } from '../ring/split.ts';
 import { changeSync, withLastLeave, withoutDisk, withoutPower } from '../ring/sync_set.ts';
 import { BoundedSpace, type EntryChanges, spaceLimits } from './bounded_space.ts';
 import { applyBucketChange, type BucketChange, splitBucketPointers } from './bucket_entries.ts';
-import { oldestVersion, version04 } from './cluster_version.ts';
+import { clusterVersions, oldestVersion, version04 } from './cluster_version.ts';
 import {
   type ControlCommand,
   type EntrySpace,
@@ -27,6 +27,7 @@ import {
   writeTable,
 } from './commands.ts';
 import { appendDeletion } from './deletion_entries.ts';
+import { handoffStarts } from './handoff_starts.ts';
 import { readList, readText, writeList, writeText } from './lists.ts';
 import {
   type ControlMember,
@@ -85,13 +86,27 @@ export class ControlState {
 
   /** Returns what the command changed. */
   apply(command: ControlCommand): readonly ControlChange[] {
-    const { members } = this;
+    if (command.kind === 'recordLoss') {
+      if (!this.admits(command)) return [];
+      return [...this.apply({ kind: 'updateEntries', updates: command.gaps }), ...this.apply(command.change)];
+    }
+    const { members, table } = this;
     const changes = new Set(this.#apply(command));
+    if (table !== undefined && this.table !== undefined && this.version >= clusterVersions['0.7'])
+      for (const entry of handoffStarts(this, command, table, this.table)) this.#put('feature', entry);
     this.members = withDrained(this.members, this.table);
     const isOther = this.members !== members;
     if (isOther) changes.add('members');
     if ((isOther || command.kind === 'reportPlacement') && this.#agreeOnPlacement()) changes.add('table');
     return [...changes];
+  }
+
+  /** Whether the loss is still the one for which its gaps were computed. */
+  admits({ change, shards }: Extract<ControlCommand, { kind: 'recordLoss' }>): boolean {
+    if (change.kind === 'diskLost') return change.version === this.table?.version;
+    if (change.kind === 'setMember' && refusalOf(this, change.nodeId, change.status) !== undefined)
+      return false;
+    return shardsRelyingOn(this.table, change.nodeId).join() === shards.join();
   }
 
   /** A change of the placement rules in force gets a new table version. */
@@ -105,7 +120,7 @@ export class ControlState {
     return true;
   }
 
-  #apply(command: ControlCommand): readonly ControlChange[] {
+  #apply(command: Exclude<ControlCommand, { kind: 'recordLoss' }>): readonly ControlChange[] {
     switch (command.kind) {
       case 'setTable':
         return this.#setTable(command.table, command.members);

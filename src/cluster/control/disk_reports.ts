@@ -14,7 +14,7 @@ interface AppliedEntry {
 export class DiskReports {
   /** Whether this node's new disk has been reported. */
   hasToldOfDisk = false;
-  /** The table to which this node's first report of a power failure since its start was applied. */
+  /** The table to which this node's last report of a power failure since its start was applied. */
   tableAtPowerReport: ShardTable | undefined;
   /** Shards whose in-sync set another node has left with all its data, since this one has caught up. */
   readonly leftWithData: Set<number> = new Set();
@@ -43,7 +43,7 @@ export class DiskReports {
     if (!isNews) return;
     if (nodeId === this.#nodeId) {
       this.hasToldOfDisk ||= isLost;
-      if (kind === 'powerLost') this.tableAtPowerReport ??= before;
+      if (kind === 'powerLost') this.tableAtPowerReport = before;
     } else if (kind === 'holderFound') this.#noteLeaving(nodeId, entry);
   }
 

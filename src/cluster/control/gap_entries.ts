@@ -25,7 +25,7 @@ export function gapsIn(entries: Iterable<KeyedEntry>): KnownGap[] {
 export function changeGaps(
   entries: Iterable<KeyedEntry>,
   change: (gaps: readonly KnownGap[]) => readonly KnownGap[],
-): ControlCommand | undefined {
+): Extract<ControlCommand, { kind: 'updateEntries' }> | undefined {
   const byKey = (gaps: readonly KnownGap[]): Map<string, KnownGap> =>
     new Map(gaps.map((gap) => [prefix + gapId(gap), gap]));
   const known = gapsIn(entries);

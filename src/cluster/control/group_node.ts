@@ -6,6 +6,7 @@
 import { assert, type Random } from '../../lib/base/index.ts';
 import type { NodeRole } from '../gossip/types.ts';
 import { demotedIn, excludedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
+import { markedDisk } from '../lost_disk.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
 import type {
   BootstrapEffect,
@@ -37,6 +38,7 @@ import { maintenanceKey } from './maintenance.ts';
 import { Replacements } from './replacements.ts';
 import { committedSettings, largestSetting } from './settings.ts';
 import { TableKeeper } from './table_keeper.ts';
+import { type LogPosition, Verifications } from './verifications.ts';
 import { VoterKeeper } from './voter_keeper.ts';
 
 export interface GroupSettings {
@@ -105,11 +107,7 @@ export type GroupEffect =
   | { readonly kind: 'voters'; readonly voters: readonly string[] }
   | Extract<BootstrapEffect, { kind: 'born' | 'conflict' }>;
 
-/** A place in the log. */
-export interface LogPosition {
-  readonly index: number;
-  readonly term: number;
-}
+export type { LogPosition };
 
 /** The log is kept in memory, so it is also compacted once the commands since the snapshot are this large. */
 const logBytesMax = 16 * 1024 * 1024;
@@ -149,6 +147,7 @@ export class GroupNode {
   readonly hadTableAtStart: boolean;
   readonly guard: LogGuard;
   readonly disks: DiskReports;
+  readonly verifications: Verifications;
   readonly #settings: GroupSettings;
   readonly #stored: StoredRaft;
   readonly #random: Random;
@@ -190,7 +189,12 @@ export class GroupNode {
     this.hadTableAtStart = hasTable;
     this.selfId = raftIdOf(settings.nodeId, stored.bootstrap) ?? newRaftId(settings.nodeId, random);
     const { snapshot, entries } = stored.raft;
-    this.guard = new LogGuard(this.selfId, entries.at(-1)?.index ?? snapshot?.lastIndex ?? 0);
+    const { index = 0, term = 0 } = entries.at(-1) ?? {
+      index: snapshot?.lastIndex,
+      term: snapshot?.lastTerm,
+    };
+    this.guard = new LogGuard(this.selfId, index);
+    this.verifications = new Verifications(settings.nodeId, { index, term });
     this.#bootstrap = new Bootstrap({ ...settings, selfId: this.selfId }, stored.bootstrap, random);
     if (stored.bootstrap?.selfId !== this.selfId) {
       this.#bootstrapEffects.push({ kind: 'persist', record: this.#bootstrap.record });
@@ -329,7 +333,7 @@ export class GroupNode {
       case 'raft':
         // Messages for this node's previous Raft ID are dropped.
         if (event.groupId === this.groupId && event.message.to === this.selfId) {
-          if (!this.guard.admits(event.message, this.#raft?.voters.length ?? 0)) break;
+          if (!this.guard.admits(event.message, this.#raft?.voters ?? [])) break;
           this.#raft?.step({ kind: 'message', message: event.message });
         }
         break;
@@ -376,18 +380,21 @@ export class GroupNode {
     const changes = new Set<ControlChange>();
     if (effect.kind === 'restore') {
       const { snapshot } = effect;
+      const disks = this.state.members.map(({ id }) => markedDisk(this.state, id));
       this.state.restore(snapshot.state);
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
+      const emptied = disks.filter((disk) => disk !== markedDisk(this.state, nodeOf(disk))).map(nodeOf);
+      this.verifications.applied(this.#applied, this.state.table, emptied, true);
       this.disks.knownFrom = snapshot.lastIndex;
       this.#replacements.observe(this.state.table);
-      if (this.isCurrent) this.guard.caughtUp(this.state);
+      this.#noteIfCurrent();
       // Deletions come first, because the table makes other nodes read from this one.
       for (const change of ['deletion', 'table', 'members', ...entrySpaces] as const) changes.add(change);
       return changes;
     }
     for (const entry of effect.entries) this.#applyEntry(entry, changes);
     if (changes.has('feature')) this.#tellKeeper(this.#aliveInGroup());
-    if (this.isCurrent) this.guard.caughtUp(this.state);
+    this.#noteIfCurrent();
     const { index } = this.#applied;
     if (
       this.#raft !== undefined &&
@@ -400,16 +407,24 @@ export class GroupNode {
     return changes;
   }
 
+  #noteIfCurrent(): void {
+    if (!this.isCurrent) return;
+    this.guard.caughtUp(this.state);
+    this.verifications.caughtUp();
+  }
+
   #applyEntry({ index, term, command }: Entry, changes: Set<ControlChange>): void {
     assert(index === this.#applied.index + 1, `entry ${index} is applied after ${this.#applied.index}`);
     this.#applied = { index, term };
     this.#bytesSinceSnapshot += command.length;
     if (command.length === 0) return;
-    const decoded = (this.#settings.decode ?? decodeCommand)(command);
+    const whole = (this.#settings.decode ?? decodeCommand)(command);
+    const decoded = whole.kind === 'recordLoss' && this.state.admits(whole) ? whole.change : whole;
     const before = this.state.table;
     const lost = lostDisk(decoded, before);
     if (lost !== undefined) this.#replacements.forget(lost);
-    for (const change of this.state.apply(decoded)) changes.add(change);
+    for (const change of this.state.apply(whole)) changes.add(change);
+    this.verifications.applied(this.#applied, this.state.table, lost === undefined ? [] : [lost]);
     this.disks.observe(decoded, { index, isNews: this.#isNews(index), before, after: this.state.table });
     this.#replacements.observe(this.state.table, decoded.kind === 'setTable' ? decoded.members : undefined);
     // A transfer from an older term was meant for another leader.
@@ -449,8 +464,6 @@ export class GroupNode {
     if (isTurn) this.#observePeers(this.#raft);
     if ((isTurn || this.#resigning.size > 0) && this.leadsFully) this.#keepVoters(this.#raft);
     this.#leaderlessTicks = this.leader === undefined ? this.#leaderlessTicks + 1 : 0;
-    const isUp = (voter: string): boolean => this.#peers.some(({ raftId }) => raftId === voter);
-    this.guard.tick(this.leader === undefined && this.#raft.voters.every(isUp));
     if (!this.leadsFully) return;
     const voters = this.group?.voters ?? [];
     // First, so that a new cluster has its version before its first table.

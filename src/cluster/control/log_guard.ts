@@ -1,22 +1,19 @@
 /**
  * Notices that this node started from an older copy of its disk, and keeps it from voting until it has caught up. It has
  * forgotten entries that it acknowledged, so its vote could elect a leader that lacks committed ones. The evidence is its
- * disk mark (`lost_disk.ts`), which it finds in the leader's log, or which a candidate cites in its request. Counts ticks.
+ * disk mark (`lost_disk.ts`), which it finds in the leader's log, or which a candidate cites in its request.
  */
 import { markedIndex } from '../lost_disk.ts';
 import type { RaftMessage } from '../raft/types.ts';
 import type { ControlState } from './control_state.ts';
-
-/** Voters with intact logs have elected a leader by then, if they are a quorum. */
-const electionTicks = 100;
 
 export class LogGuard {
   readonly #selfId: string;
   readonly #indexAtStart: number;
   #hasGoneBack = false;
   #hasCaughtUp = false;
-  /** For how long all voters have been up without a leader. */
-  #stuckTicks = 0;
+  /** Where the logs of the other voters end, by their requests since this start. */
+  readonly #logs = new Map<string, { readonly lastIndex: number; readonly lastTerm: number }>();
 
   constructor(selfId: string, indexAtStart: number) {
     this.#selfId = selfId;
@@ -31,10 +28,6 @@ export class LogGuard {
     return this.#hasGoneBack && !this.#hasCaughtUp;
   }
 
-  tick(isStuck: boolean): void {
-    this.#stuckTicks = isStuck ? this.#stuckTicks + 1 : 0;
-  }
-
   /**
    * Call when the state is current. Only the first call counts, because later marks were written by this
    * process.
@@ -46,14 +39,17 @@ export class LogGuard {
   }
 
   /** Whether Raft may see the message. */
-  admits({ body }: RaftMessage, voters: number): boolean {
+  admits({ from, body }: RaftMessage, voters: readonly string[]): boolean {
+    if (body.kind === 'voteResponse') return !this.abstains;
     if (body.kind !== 'voteRequest' || this.#hasCaughtUp) return true;
-    const isAhead = (body.markedIndex ?? 0) > this.#indexAtStart;
-    this.#hasGoneBack ||= isAhead;
-    if (!this.#hasGoneBack) return true;
-    // With two voters, the other one has every committed entry. If most voters started from older copies, a
-    // newer log is the best available.
-    return isAhead && (voters <= 2 || this.#stuckTicks >= electionTicks);
+    this.#logs.set(from, body);
+    this.#hasGoneBack ||= (body.markedIndex ?? 0) > this.#indexAtStart;
+    // A candidate whose log is as new as that of every voter has each committed entry that still exists.
+    const isCovered = (voter: string): boolean => {
+      const log = this.#logs.get(voter);
+      return log !== undefined && (body.lastTerm - log.lastTerm || body.lastIndex - log.lastIndex) >= 0;
+    };
+    return !this.#hasGoneBack || voters.every((voter) => voter === this.#selfId || isCovered(voter));
   }
 
   /**
@@ -62,7 +58,8 @@ export class LogGuard {
    */
   outgoing(message: RaftMessage, logged: () => ControlState): RaftMessage | undefined {
     if (message.body.kind !== 'voteRequest') return message;
-    if (this.abstains) return undefined;
+    // Its pre-votes only tell the others where its log ends.
+    if (this.abstains && !message.body.preVote) return undefined;
     const index = markedIndex(logged(), message.to);
     return index === 0 ? message : { ...message, body: { ...message.body, markedIndex: index } };
   }

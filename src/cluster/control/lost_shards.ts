@@ -1,8 +1,10 @@
 /** Computes the gaps that arise when the cluster gives up the data of some members. Pure. */
 import { type KnownGap, withGap } from '../../lib/model/index.ts';
 import type { Member } from '../gossip/types.ts';
-import type { ShardTable } from '../ring/shard_table.ts';
-import type { ControlCommand } from './commands.ts';
+import { type ShardTable, shardsRelyingOn } from '../ring/shard_table.ts';
+import { clusterVersions } from './cluster_version.ts';
+import type { ControlCommand, MemberChange } from './commands.ts';
+import { lossFor06 } from './compat/losses_0_6.ts';
 import type { ControlState } from './control_state.ts';
 import { changeGaps } from './gap_entries.ts';
 import { refusalOf } from './members.ts';
@@ -43,20 +45,34 @@ export function withLostShards(
   }, gaps);
 }
 
-/**
- * The gaps to commit before a node is forgotten; afterwards nothing shows which shards it had. `seen` is its
- * state in gossip.
- */
-export function gapsOfForgetting(
+/** What to propose, in order, so that no result can lack both the samples and the warning. */
+export function lossCommands(
+  state: ControlState,
+  change: MemberChange,
+  withLoss: (gaps: readonly KnownGap[]) => readonly KnownGap[],
+): ControlCommand[] {
+  const gaps = changeGaps(state.entries('feature'), withLoss)?.updates ?? [];
+  const loss = {
+    kind: 'recordLoss',
+    change,
+    shards: shardsRelyingOn(state.table, change.nodeId),
+    gaps,
+  } as const;
+  return state.version >= clusterVersions['0.7'] ? [loss] : lossFor06(loss);
+}
+
+/** `seen` is the node's state in gossip. */
+export function forgetCommands(
   state: ControlState,
   nodeId: string,
   seen: Member | undefined,
   nowMs: number,
-): ControlCommand | undefined {
+): ControlCommand[] {
   const { table } = state;
-  if (table === undefined || refusalOf(state, nodeId, 'forgotten') !== undefined) return undefined;
+  const change = { kind: 'setMember', nodeId, status: 'forgotten' } as const;
+  if (table === undefined || refusalOf(state, nodeId, 'forgotten') !== undefined) return [change];
   const unlisted = seen?.meta.hasUnlistedData === true ? [nodeId] : [];
-  return changeGaps(state.entries('feature'), (gaps) =>
+  return lossCommands(state, change, (gaps) =>
     withLostShards(gaps, table, { gone: [nodeId], unlisted, nowMs }),
   );
 }

@@ -31,6 +31,8 @@ export interface HealthFacts {
   readonly members: readonly Member[];
   readonly presence: Pick<Presence, 'isRunning' | 'isSettled' | 'isFlapping'>;
   readonly table: ShardTable;
+  /** All members know `HealthRecord.trial`. */
+  readonly hasTrials?: boolean;
 }
 
 export class HealthKeeper {
@@ -138,6 +140,7 @@ export class HealthKeeper {
       record = { ...finding, state: 'demoted', probationMs: doubledMs, startedAtMs };
     } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
       record = { ...record, ...finding };
+    if (record.trial === 'running') record = { ...record, trial: 'failed' };
     this.#unwellMs.set(id, nowMs);
     if (finding.symptom === record.symptom && (isFailing(finding) || !isFailing(record)))
       this.#symptomMs.set(id, nowMs);
@@ -164,7 +167,11 @@ export class HealthKeeper {
     // A restart is the usual remedy.
     const hasRestarted = meta.startedAtMs !== record.startedAtMs;
     const hasPassed = healthyMs() >= (record.state === 'demoted' ? record.probationMs : probationMs.first);
-    return mustReturn || hasRestarted || hasPassed ? { ...record, state: 'recovered' } : record;
+    if (mustReturn || hasRestarted || hasPassed) return { ...record, state: 'recovered' };
+    if (record.trial === 'running' && !isLiving(state)) return { ...record, trial: 'failed' };
+    const mayFollow =
+      facts.hasTrials === true && seemsWell && record.state === 'demoted' && !isEgress(record);
+    return mayFollow && record.trial === undefined ? { ...record, trial: 'running' } : record;
   }
 
   /** The replicas of a node that `isUseless` are no reason to keep it. */

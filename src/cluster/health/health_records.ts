@@ -16,6 +16,8 @@ export interface HealthRecord extends Finding {
   readonly state: 'demoted' | 'recovered' | Exemption;
   /** For how long the node must be healthy to recover. */
   readonly probationMs: number;
+  /** A demoted node that seems well is a follower again, once in each probation. From cluster version 0.7. */
+  readonly trial?: 'running' | 'failed';
   /** Identifies the process that was sick. */
   readonly startedAtMs: number;
 }
@@ -42,7 +44,7 @@ export const demotedIn = (records: readonly HealthRecord[]): string[] =>
 
 /** The demoted nodes that count as down. One that only misses something outside the cluster stays an in-sync replica. */
 export const excludedIn = (records: readonly HealthRecord[]): string[] =>
-  demotedIn(records.filter(({ symptom }) => symptom !== 'egress'));
+  demotedIn(records.filter(({ symptom, trial }) => symptom !== 'egress' && trial !== 'running'));
 
 /** A leader must reach every member, so both ends of a slow link are unfit, even if neither can be demoted. */
 export function unfitToLead(records: readonly HealthRecord[]): string[] {
@@ -57,5 +59,9 @@ export function unreachableFrom(self: string, records: readonly HealthRecord[]):
     isOneLink(record)
       ? record.peers.includes(self)
       : record.symptom !== 'wal' && record.symptom !== 'raftLog';
-  return demotedIn(records.filter((one) => one.node !== self && isFailing(one) && blocksReads(one)));
+  return demotedIn(
+    records.filter(
+      (one) => one.trial !== 'running' && one.node !== self && isFailing(one) && blocksReads(one),
+    ),
+  );
 }

@@ -11,6 +11,7 @@ import {
 } from '../../../proto/gen/torchring/v1/health_pb.ts';
 import { type Clock, errorText, type Logger, type TimedWrites } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/rpc/index.ts';
+import { clusterVersions } from '../control/cluster_version.ts';
 import type { ControlCommand } from '../control/commands.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
 import type { RaftGroup } from '../raft_group.ts';
@@ -100,7 +101,10 @@ export class NodeHealth {
   /** The demoted nodes that get no samples either. */
   get excluded(): readonly string[] {
     const others = excludedIn(this.records).filter((id) => id !== this.#settings.nodeId);
-    return this.servesClients ? others : [...others, this.#settings.nodeId];
+    const isOnTrial = this.records.some(
+      ({ node, trial }) => node === this.#settings.nodeId && trial === 'running',
+    );
+    return this.servesClients || isOnTrial ? others : [...others, this.#settings.nodeId];
   }
 
   get isDemoted(): boolean {
@@ -272,6 +276,7 @@ export class NodeHealth {
       members,
       presence: this.#presence,
       table,
+      hasTrials: state.version >= clusterVersions['0.7'],
     });
     if (records === undefined) return;
     this.#isProposing = true;
@@ -311,13 +316,15 @@ const toWire = (report: HealthReport): HealthRequest =>
   });
 
 function logChanges(log: Logger, records: readonly HealthRecord[]): void {
-  for (const { node: member, state, symptom, peers, waitMs, usualMs } of records) {
+  for (const { node: member, state, symptom, peers, waitMs, usualMs, trial } of records) {
     const fields = { member, symptom, peers, waitMs, usualMs };
     if (symptom === 'egress' && state === 'recovered')
       log.info({ member }, 'Node no longer misses destinations that others reach');
     else if (symptom === 'egress')
       log.warn({ member, state }, 'Node cannot reach destinations that others reach');
     else if (state === 'recovered') log.info({ member }, 'Node no longer counts as slow');
+    else if (trial === 'running')
+      log.info({ member }, 'Demoted node seems healthy; catching up its replicas');
     else if (state === 'demoted') log.warn(fields, 'Demoted a slow node; the others take over its work');
     else log.warn({ ...fields, exemption: state }, 'Node is slow, but keeps its work');
   }

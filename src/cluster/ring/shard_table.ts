@@ -66,3 +66,10 @@ export function singleEntry(owner: string, epoch: number, holders: readonly stri
 export function dataNodes({ owner, holders }: ShardEntry): readonly string[] {
   return owner === '' ? holders : [owner, ...holders];
 }
+
+/** The shards of which the node may have samples that no other has. */
+export function shardsRelyingOn(table: ShardTable | undefined, nodeId: string): number[] {
+  return (table?.shards ?? []).flatMap(({ inSync, holders }, shard) =>
+    inSync.join() === nodeId || holders.includes(nodeId) ? [shard] : [],
+  );
+}

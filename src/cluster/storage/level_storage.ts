@@ -53,6 +53,7 @@ export type Note =
   | 'lostUnlisted'
   | 'unlistedData'
   | 'pendingGaps'
+  | 'verification'
   | 'probe';
 
 export interface ClusterStorage extends RaftStorage, BootstrapStorage {

@@ -248,6 +248,11 @@ export const problemKinds = {
     title: 'Replica damaged',
     remedy: 'Keep the other nodes running until the repair is complete.',
   },
+  replica_unverified: {
+    title: 'Replica not verified',
+    remedy:
+      'Start the other replica. If its disk is gone, and you restored no copy or snapshot, accept the gap.',
+  },
   split_in_progress: {
     title: 'Shard split in progress',
     remedy: 'No action is needed. The node works normally, and may be restarted.',

@@ -192,7 +192,7 @@ export {
   withoutDiskOf,
   withoutFilled,
 } from './shards/known_gaps.ts';
-export { bucketReason, lostSamplesReason, type UnevenRetention } from './shards/missing_data.ts';
+export { bucketReason, doubtReason, lostSamplesReason, type UnevenRetention } from './shards/missing_data.ts';
 export { changedSince, type PastChangeList, PastChanges } from './shards/past_changes.ts';
 export {
   type JobPlacement,

@@ -4,6 +4,7 @@ import { clusterVersions } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { silentLogger, systemClock } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { AuditLog, Sessions } from '../../server/access/index.ts';
 import { RaftRecords } from './raft_records.ts';
 
@@ -64,4 +65,17 @@ test('10,000 failed requests push no change out of the audit log', async () => {
   assert.deepEqual(await changes(), ['set_silence', 'delete_series'], 'before the commit');
   await new Promise(setImmediate);
   assert.deepEqual(await changes(), ['set_silence', 'delete_series']);
+});
+
+test('a logout tells whether a quorum has confirmed it', async () => {
+  const identity = { via: 'token', sha256: 'admin' } as const;
+  const connected = new Sessions(replicated<never>('session', 3).records, systemClock);
+  assert.equal(await connected.end(await connected.begin(identity)), true);
+
+  const clock = new VirtualClock();
+  const alone = new Sessions(new RaftRecords('session', () => undefined, clock), clock);
+  const [token] = await Promise.all([alone.begin(identity), clock.advance(2_000)]);
+  const [isEnded] = await Promise.all([alone.end(token), clock.advance(2_000)]);
+  assert.deepEqual([isEnded, await alone.find(token)], [false, undefined]);
+  assert.equal(await alone.end('a login at another node'), false);
 });

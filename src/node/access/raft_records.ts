@@ -14,7 +14,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
   readonly #queue: EntryQueue;
   readonly #uncommitted = new Map<string, { readonly value: T | undefined }>();
   readonly #consumers = new FairPool<string>();
-  #catchingUp: Promise<unknown> | undefined;
+  #catchingUp: Promise<boolean> | undefined;
 
   /** `raft` is undefined while the node starts. */
   constructor(space: EntrySpace, raft: () => Consensus | undefined, clock: Clock) {
@@ -40,7 +40,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
     return [...new Set([...committed, ...this.#uncommitted.keys()])].flatMap((key) => this.get(key) ?? []);
   }
 
-  async set(key: string, value: T | undefined, expiresAtMs: number): Promise<void> {
+  async set(key: string, value: T | undefined, expiresAtMs: number): Promise<boolean> {
     const space = this.#space;
     const change = { value };
     this.#uncommitted.set(key, change);
@@ -55,18 +55,22 @@ export class RaftRecords<T> implements SharedRecords<T> {
       this.#consumers.delete(key);
     });
     // A change that can never be committed, because the node stops, stays local.
-    await Promise.race([committed, delay(this.#clock, waitMs, ended.signal)]).catch(() => undefined);
+    const isCommitted = await Promise.race([
+      committed.then(() => true),
+      delay(this.#clock, waitMs, ended.signal),
+    ]).catch(() => false);
     ended.abort();
+    return isCommitted === true;
   }
 
   /** Concurrent callers share one request to the leader. */
-  async catchUp(): Promise<void> {
+  async catchUp(): Promise<boolean> {
     const raft = this.#raft();
-    if (raft === undefined || raft.isFrozen) return;
+    if (raft === undefined || raft.isFrozen) return false;
     this.#catchingUp ??= raft.catchUp(waitMs).finally(() => {
       this.#catchingUp = undefined;
     });
-    await this.#catchingUp;
+    return this.#catchingUp;
   }
 
   stop(): void {

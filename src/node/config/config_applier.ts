@@ -30,6 +30,7 @@ import type { Owners } from '../../storage/documents/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { clusterState, type KnownCluster } from '../peers/cluster_state.ts';
+import type { ReplicaVerifier } from '../peers/replica_verifier.ts';
 import { longestKeptMs, storageSettings } from '../storage/storage_settings.ts';
 import type { PrometheusConfig } from './config.ts';
 import type { LoadedConfig } from './load_config.ts';
@@ -50,6 +51,7 @@ interface Parts {
   readonly awaitsDeletions: () => boolean;
   readonly deletions: () => DeletionList;
   readonly gaps?: Pick<GapKeeper, 'list'>;
+  readonly verifier?: Pick<ReplicaVerifier, 'stateFor'>;
   readonly workers: Pick<LocalWorkers, 'running' | 'layout' | 'noteTable'>;
   readonly owners: Pick<Owners, 'configure'>;
   readonly ruleCatalog: Pick<RuleCatalog, 'configure'>;
@@ -289,6 +291,7 @@ export class ConfigApplier {
     const state = {
       storeOf: workers.layout.storeOf,
       ...clusterState(cluster, known ?? emptyTable(this.#parts.workers.layout.shards)),
+      ...(known && this.#parts.verifier?.stateFor(known)),
       bucket: this.#parts.bucketState?.(),
       gaps: this.#parts.gaps?.list,
     };

@@ -12,10 +12,11 @@ export type KnownCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
   const members = cluster.members.all();
   const self = cluster.nodeId;
-  const { isFrozen } = cluster.raft;
+  const lacksQuorum = cluster.raft.isFrozen;
   const { isProvisional } = cluster.shards;
   // A member without state serves nothing until there is a quorum.
-  const serves = ({ id, lacksState }: MemberMeta): boolean => !isFrozen || lacksState !== true || id === self;
+  const serves = ({ id, lacksState }: MemberMeta): boolean =>
+    !lacksQuorum || lacksState !== true || id === self;
   const live = members.filter(
     ({ state, meta }) => (state === 'alive' || state === 'suspect') && serves(meta),
   );
@@ -24,7 +25,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
   return {
     self,
     table,
-    isFrozen,
+    lacksQuorum,
     isProvisional,
     clusterId: members.find(({ meta }) => meta.id === self)?.meta.groupId ?? '',
     live: live.map(({ meta }) => meta.id),

@@ -1,7 +1,6 @@
 /** Handles the workers' calls about other nodes: connecting the channel, and reporting replicas to the Raft group. */
 
 import { ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
-import { CodedError } from '../../lib/base/index.ts';
 import { portPipe, requestKinds, splice } from '../../lib/rpc/index.ts';
 import {
   changeInSyncCall,
@@ -30,17 +29,7 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
   );
   calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
   calls.handle(mayMoveCall, ({ bytes, copies }) => moves.take(bytes, copies));
-  calls.handle(foundDataCall, async (found) => {
-    // The report takes this node out of sync. An owner with an empty disk would then record a loss, as the only replica.
-    const entries = cluster.shards.table()?.shards ?? [];
-    const owners = found.shards.flatMap((shard) =>
-      entries[shard]?.inSync.includes(self) ? entries[shard].owner : [],
-    );
-    const emptied = owners.find((id) => cluster.members.get(id)?.meta.lacksState === true);
-    if (emptied !== undefined)
-      throw new CodedError('unavailable', `${emptied} has yet to report its new disk`);
-    await cluster.raft.propose({ kind: 'holderFound', nodeId: self, ...found });
-  });
+  calls.handle(foundDataCall, ({ fromMs, ...found }) => cluster.shards.reportData(found, fromMs));
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
     if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))
       throw new ProposalError(proposalErrorCodes.refused, `this node may be the slow one, not ${nodeId}`);

@@ -9,6 +9,7 @@ import { Admin } from '../backends/admin.ts';
 import { SeriesDeletion } from '../backends/series_deletion.ts';
 import { declareOnce, keepDeclared } from '../peers/declaration.ts';
 import { announceStreamPorts, handlePeerCalls } from '../peers/peer_calls.ts';
+import { ReplicaVerifier } from '../peers/replica_verifier.ts';
 import { longestKeptMs } from '../storage/storage_settings.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -22,6 +23,7 @@ export interface StorageServices {
   readonly bucketState: () => BucketState;
   readonly awaitsDeletions: () => boolean;
   readonly gaps: GapKeeper;
+  readonly verifier: ReplicaVerifier;
   readonly admin: Admin;
 }
 
@@ -54,6 +56,8 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
   context.onStop(keepDeclared({ cluster, workers, clock, log }));
   const gaps = new GapKeeper({ ...context, keptMs, onChange, declare: () => declareOnce(context) });
   context.onStop(gaps.start());
+  const verifier = new ReplicaVerifier({ ...context, onChange });
+  context.onStop(verifier.start());
   const onSplits = cluster.shards.splits.learn.bind(cluster.shards.splits);
   system.spawn(controlProps({ calls, onSplits, onGap: (gap) => gaps.add(gap) }), controlName);
   const admin = new Admin({ ...context, dataPath, isAdminAllowed, seriesDeletion });
@@ -69,5 +73,5 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     return { ...list, entries: [] };
   };
   const awaitsDeletions = (): boolean => deletions03.isBehind || seriesDeletion.log.isRestoring;
-  return { deletions, bucketState: () => bucketState(cluster), awaitsDeletions, gaps, admin };
+  return { deletions, bucketState: () => bucketState(cluster), awaitsDeletions, gaps, verifier, admin };
 }

@@ -218,13 +218,22 @@ export async function startWorker(
   const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
-  const handOver = new Handoff(view, hosted, router, { ...shared, peers, moves, queryTimeoutMs, notesOf });
+  const unlistedFromMs = (): number => parts.repair.unlisted.fromMs;
+  const handOver: Handoff = new Handoff(view, hosted, router, {
+    ...shared,
+    peers,
+    moves,
+    queryTimeoutMs,
+    notesOf,
+    unlistedFromMs,
+  });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
   const replication = new Replication(view, hosted, { ...sharding, system, moves, onAhead: handOver.offer });
   const antiEntropy = new AntiEntropy({ ...sharding, router });
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);
   const parts = {
     connections,
+    peers,
     replication,
     antiEntropy,
     moves,
@@ -243,13 +252,14 @@ export async function startWorker(
       parts.repair.losses.whenServing(() => parts.deletionFence.pass(read)),
     ...shared,
   };
-  const serve: Serve = servePeers({ ...parts, room, peers, engine });
+  hosted.doubtOf = (shard) => parts.deletionFence.doubtOf(shard);
+  const serve: Serve = servePeers({ ...parts, room, engine });
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
   const memoryBytes = (settings.memoryLimitBytes ?? 0) / layout.workers;
   const all = { ...parts, remoteStorage, rules, limiter, replicasFor, engine, memoryMax, memoryBytes };
-  serveWorkerHealth(deps.use ?? systemUse, { ...parts, peers, outside: outsideWork(all) });
+  serveWorkerHealth(deps.use ?? systemUse, { ...parts, outside: outsideWork(all) });
   for (const register of callHandlers) register(all);
   system.spawn(workerProps(all), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];

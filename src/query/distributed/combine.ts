@@ -10,7 +10,13 @@ import {
   mergePartials,
   type PartialAggregate,
 } from '../promql/index.ts';
-import { errorResponse, okResponseInSteps, openResponse, type Unreadable } from './response.ts';
+import {
+  errorResponse,
+  gravestReason,
+  okResponseInSteps,
+  openResponse,
+  type Unreadable,
+} from './response.ts';
 import type { ShardRead } from './shard_reads.ts';
 
 type Pacing = Parameters<typeof mergePartials>[2];
@@ -44,5 +50,5 @@ export async function combineResponses(
 function joined(a: Unreadable | undefined, b: Unreadable | undefined): Unreadable | undefined {
   return a === undefined || b === undefined
     ? (a ?? b)
-    : { shards: [...a.shards, ...b.shards], reason: a.reason };
+    : { shards: [...a.shards, ...b.shards], reason: gravestReason([a.reason, b.reason]) ?? '' };
 }

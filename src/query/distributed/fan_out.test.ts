@@ -69,7 +69,7 @@ test('only shards without another replica are missing, and a silent node is aske
 test('a node without a quorum warns that others may have stored more', async () => {
   class Frozen extends Copies {
     override assignment(silent?: NodeSet): Assignment {
-      return { ...super.assignment(silent), isFrozen: true };
+      return { ...super.assignment(silent), lacksQuorum: true };
     }
   }
   const { shards, warnings } = await ask(new Frozen([['a'], ['b']], ['b']));

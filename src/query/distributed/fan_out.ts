@@ -6,6 +6,7 @@ import { CodedError, errorText } from '../../lib/base/index.ts';
 import {
   type Assignment,
   bucketReason,
+  doubtReason,
   lostSamplesReason,
   type Matcher,
   type PartsPlan,
@@ -50,6 +51,8 @@ export class FanOut {
   readonly #check: PlacementCheck | undefined;
   /** Nodes that did not respond to this query, with the reason. They are not queried again. */
   readonly #silent = new Map<string, string>();
+  /** Nodes whose results were in doubt. Other replicas are preferred. */
+  #doubted: ReadonlySet<string> | undefined;
 
   /** `calls` records the requests, for `explain` and `stats`. `check` applies to all samples that are read. */
   constructor(replicas: Replicas, gaps: Gaps, calls?: NodeCalls, check?: PlacementCheck) {
@@ -67,7 +70,7 @@ export class FanOut {
     // The recorder could not tell when the last part was read.
     if (this.#calls !== undefined) return [];
     const assignment = narrowed(this.#replicas.assignment(), pinnedShards(plan.selections, this.#replicas));
-    if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.isFrozen) return [];
+    if (assignment.missing.length > 0 || assignment.scattered.length > 0 || assignment.lacksQuorum) return [];
     try {
       return new Attempt(this.#replicas, assignment, this.gaps, this.#silent, this.#check).partsNear(
         assignment.whole,
@@ -96,19 +99,23 @@ export class FanOut {
       signal.throwIfAborted();
       // Both must use one table, since the shard of a target's series depends on it.
       const shards = pinnedShards(selections, this.#replicas);
-      const chosen = this.#replicas.assignment(this.#silent, mayBeNear ? selections : undefined);
+      const chosen = this.#replicas.assignment(
+        this.#silent,
+        mayBeNear ? selections : undefined,
+        this.#doubted,
+      );
       const assignment = narrowed(chosen, shards);
       const gaps = new Gaps();
       try {
         const done = await work(
           new Attempt(this.#replicas, assignment, gaps, this.#silent, this.#check, this.#calls),
         );
-        if (chosen.isNear === true && !gaps.isEmpty) {
+        if (!gaps.isEmpty && (this.#learnsDoubts(gaps) || chosen.isNear === true)) {
           mayBeNear = false;
           continue;
         }
         for (const away of assignment.missing) gaps.add(away, away.reason ?? 'is down', away.isSettled);
-        if (assignment.isFrozen) gaps.addFrozen();
+        if (assignment.lacksQuorum) gaps.addNoQuorum();
         this.gaps.join(gaps);
         return done;
       } catch (error) {
@@ -118,6 +125,12 @@ export class FanOut {
         await this.#replicas.newerTable(assignment.tableVersion, signal);
       }
     }
+  }
+
+  #learnsDoubts({ doubted }: Gaps): boolean {
+    if (doubted.every((nodeId) => this.#doubted?.has(nodeId))) return false;
+    this.#doubted = new Set([...(this.#doubted ?? []), ...doubted]);
+    return true;
   }
 }
 
@@ -293,8 +306,11 @@ export class Attempt {
   }
 
   #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
-    // Lost samples do not come back, so rules must not wait for them.
-    if (reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
+    const isDoubt = reason.startsWith(doubtReason);
+    // The warning about the quorum says as much.
+    if (isDoubt && this.assignment.lacksQuorum) return;
+    // Rules wait neither for a proof nor for samples that do not come back.
+    if (isDoubt || reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
     else if (reason.startsWith(bucketReason)) this.#gaps.add({ nodeId, shards }, reason, false);
     else this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
   }

@@ -22,7 +22,14 @@ export { plannedReads } from './planned_reads.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';
 export type { NearReplicas, OpenShards, Replicas, SeriesPlacement } from './replicas.ts';
 export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
-export { errorResponse, okResponse, okResponseInSteps, openResponse, type Unreadable } from './response.ts';
+export {
+  errorResponse,
+  gravestReason,
+  okResponse,
+  okResponseInSteps,
+  openResponse,
+  type Unreadable,
+} from './response.ts';
 export { type Selectors, scopedShards, scopedSources, withinScope } from './scoped_shards.ts';
 export { type ShardRead, ShardReads } from './shard_reads.ts';
 export type { RuleRound } from './shared_fragments.ts';

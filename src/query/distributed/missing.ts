@@ -1,5 +1,5 @@
 /** The shards that are missing from a result, by node. */
-import { bucketReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
+import { bucketReason, doubtReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
 export function formatShards(shards: Iterable<number>): string {
@@ -14,22 +14,29 @@ export function formatShards(shards: Iterable<number>): string {
   return parts.join(', ');
 }
 
-const frozenWarning =
+const noQuorumWarning =
   'incomplete answer: this node has no quorum; samples stored by other nodes may be missing, and their deletions not applied';
 
 /** Collects gaps while a query runs; a node that fails several fragments is named once. */
 export class Gaps {
   readonly #byNode = new Map<string, { reason: string; shards: Set<number> }>();
   #isUnsettled = false;
-  #isFrozen = false;
+  #lacksQuorum = false;
 
   get isEmpty(): boolean {
-    return this.#byNode.size === 0 && !this.#isFrozen;
+    return this.#byNode.size === 0 && !this.#lacksQuorum;
   }
 
   /** True when recent data may be missing, not only older data. */
   get isUnsettled(): boolean {
     return this.#isUnsettled;
+  }
+
+  /** The nodes whose data was read, but is in doubt. */
+  get doubted(): string[] {
+    return [...this.#byNode].flatMap(([nodeId, { reason }]) =>
+      reason.startsWith(doubtReason) ? nodeId : [],
+    );
   }
 
   add({ nodeId, shards }: ShardsAt, reason: string, isSettled: boolean): void {
@@ -40,13 +47,13 @@ export class Gaps {
   }
 
   /** Notes that this node has no quorum, so it cannot know what others stored recently. */
-  addFrozen(): void {
-    this.#isFrozen = true;
+  addNoQuorum(): void {
+    this.#lacksQuorum = true;
   }
 
   /** Adds the gaps of another collection. */
   join(other: Gaps): void {
-    this.#isFrozen ||= other.#isFrozen;
+    this.#lacksQuorum ||= other.#lacksQuorum;
     for (const [nodeId, { reason, shards }] of other.#byNode) {
       this.add({ nodeId, shards: [...shards] }, reason, !other.#isUnsettled);
     }
@@ -59,9 +66,11 @@ export class Gaps {
       .map(([nodeId, { reason, shards }]) => {
         const noun = shards.size === 1 ? 'shard' : 'shards';
         if (reason.startsWith(lostSamplesReason)) return `incomplete answer: node ${nodeId} ${reason}`;
+        if (reason.startsWith(doubtReason))
+          return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} may be out of date`;
         const data = reason.startsWith(bucketReason) ? 'older data' : 'its data';
         return `incomplete answer: node ${nodeId} ${reason}; ${data} for ${noun} ${formatShards(shards)} is missing`;
       });
-    return this.#isFrozen ? [frozenWarning, ...ofNodes] : ofNodes;
+    return this.#lacksQuorum ? [noQuorumWarning, ...ofNodes] : ofNodes;
   }
 }

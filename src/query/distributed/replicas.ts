@@ -73,9 +73,9 @@ export interface Replicas {
   readonly near?: NearReplicas | undefined;
   /**
    * `silent` nodes did not respond to the running query, and are left out where other replicas will do. With
-   * `selections`, the result may be `isNear`.
+   * `selections`, the result may be `isNear`. `doubted` nodes are read only where no other replica responds.
    */
-  assignment(silent?: NodeSet, selections?: readonly (readonly Matcher[])[]): Assignment;
+  assignment(silent?: NodeSet, selections?: readonly (readonly Matcher[])[], doubted?: NodeSet): Assignment;
   /** The shard of a target with a non-empty instance. Undefined if its series span several; absent if unknown. */
   shardOfTarget?(job: string, instance: string): number | undefined;
   /** If absent, every series is in one shard. */

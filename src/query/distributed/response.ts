@@ -4,7 +4,7 @@
  * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
 import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.ts';
-import { StaleTableError } from '../../lib/model/index.ts';
+import { doubtReason, lostSamplesReason, StaleTableError } from '../../lib/model/index.ts';
 import { SeriesApartError } from '../../lib/promql/index.ts';
 import { QueryError, type QueryErrorType } from '../promql/index.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
@@ -21,6 +21,12 @@ const seriesApart = 'series_apart';
 export interface Unreadable {
   readonly shards: readonly number[];
   readonly reason: string;
+}
+
+/** The reason to report of several. An unreadable shard comes first, because rules wait for it. */
+export function gravestReason(reasons: readonly string[]): string | undefined {
+  const certain = reasons.filter((one) => !one.startsWith(doubtReason));
+  return certain.find((one) => !one.startsWith(lostSamplesReason)) ?? certain[0] ?? reasons[0];
 }
 
 /** Older executors write only the gaps. */

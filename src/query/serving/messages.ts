@@ -30,6 +30,8 @@ export interface QuerySpec {
   readonly blocked?: readonly BlockedQuery[] | undefined;
   /** Replays a rule's past steps and, like the rule, tolerates gaps where samples were never produced. */
   readonly isReplay?: boolean;
+  /** Gaps that end earlier are ignored. A missed rule step then reads what the step would have read in time. */
+  readonly gapsFromMs?: number;
   /** Maximum result series; 0 means unlimited. */
   readonly seriesMax: number;
   /** Statistics in the answer; `steps`: with the samples of each step. */

@@ -1,7 +1,7 @@
 /** Runs queries over the cluster in this worker, and encodes their results for the control thread. */
 
 import { type Clock, Pace } from '../../lib/base/index.ts';
-import { isLoss, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
+import { isLoss, type KnownGap, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
 import { collectingAfter } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
@@ -92,7 +92,10 @@ export class Queries {
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
-    const { value, warnings, isUnsettled, stats } = await this.run(spec, signal);
+    const { value, warnings, isUnsettled, stats } = await this.run(
+      { ...spec, gapsFromMs: spec.startMs },
+      signal,
+    );
     return { samples: vectorOf(value), warnings, isUnsettled, stats };
   }
 
@@ -117,6 +120,10 @@ export class Queries {
       const { value, warnings, isUnsettled, stats } = outcome;
       return { samples: vectorOf(value), warnings, isUnsettled, stats };
     });
+  }
+
+  get knownGaps(): readonly KnownGap[] {
+    return this.#replicasFor(0).knownGaps ?? [];
   }
 
   /** Throws ParseError. */
@@ -149,7 +156,8 @@ export class Queries {
     if (!mayMeetGaps && (replicas.unevenRetention?.length ?? 0) === 0) return [];
     const reads = await this.plannedReads(spec);
     const reader = { replicas, scope: spec.scope, budget: this.#engine.budgetFor(signal, spec.limits) };
-    const gaps = mayMeetGaps ? await this.gaps.affecting(reads, reader) : [];
+    const met = mayMeetGaps ? await this.gaps.affecting(reads, reader) : [];
+    const gaps = met.filter(({ toMs }) => toMs >= (spec.gapsFromMs ?? toMs));
     if (!spec.partialResponse && gaps.some((gap) => isLoss(gap) || spec.isReplay !== true))
       throw new IncompleteResultError(gaps.map(gapWarning));
     return [...gaps.map(gapWarning), ...retentionWarnings(replicas, reads)];

@@ -5,6 +5,7 @@ import { assert, type Clock } from '../../lib/base/index.ts';
 import {
   type Assignment,
   compileScope,
+  gapId,
   type KnownGap,
   Labels,
   type Matcher,
@@ -102,10 +103,12 @@ export class RemoteReplicas implements Replicas {
   readonly #deps: Deps;
   readonly #deadlineMs: number;
   readonly #query: AskingQuery;
+  readonly #gapsAtStart: readonly KnownGap[] | undefined;
   readonly #scope: Selectors | undefined;
 
   constructor(deps: Deps, deadlineMs: number, query: AskingQuery = {}) {
     this.#query = query;
+    this.#gapsAtStart = deps.view.state.gaps;
     this.#scope = query.scope && compileScope(query.scope);
     assert(this.#scope?.length !== 0, 'a scope has a selector');
     this.unevenRetention = deps.hosted.unevenRetention;
@@ -116,17 +119,23 @@ export class RemoteReplicas implements Replicas {
   }
 
   get knownGaps(): readonly KnownGap[] | undefined {
-    return this.#view.state.gaps;
+    const [before = [], now] = [this.#gapsAtStart, this.#view.state.gaps];
+    if (before === now || before.length === 0) return now;
+    // A gap that has ended during the read may have been filled too late for it.
+    return [...new Map([...before, ...(now ?? [])].map((gap) => [gapId(gap), gap])).values()];
   }
 
   /** Throws CodedError `shard_unavailable` while this node has no table, since an empty result would look complete. */
   assignment(
     silent?: ReadonlyMap<string, unknown>,
     selections?: readonly (readonly Matcher[])[],
+    doubted?: NodeSet,
   ): Assignment {
     if (this.#view.table.version === 0) throw noTableError();
-    const assignment = this.#assignment(silent, selections);
-    return this.#query.isTableOld === true ? { ...assignment, isFrozen: true } : assignment;
+    const assignment = doubted
+      ? this.#view.assignmentWithout(silent ?? noNodes, false, doubted)
+      : this.#assignment(silent, selections);
+    return this.#query.isTableOld === true ? { ...assignment, lacksQuorum: true } : assignment;
   }
 
   #assignment(

@@ -3,7 +3,6 @@ import { Column } from '../../formats/series/index.ts';
 import { CodedError, errorText, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import {
   type Labels,
-  lostSamplesReason,
   type PartsPlan,
   type PastChangeList,
   type SeriesColumns,
@@ -23,6 +22,7 @@ import {
 } from '../../storage/tsdb/index.ts';
 import {
   type ExemplarSeries,
+  gravestReason,
   type LocalShards,
   type LookupRequest,
   matcherSets,
@@ -77,9 +77,7 @@ export class ShardsView implements LocalShards {
 
   /** The shards omitted from results so far. */
   get unreadable(): Unreadable | undefined {
-    const reasons = [...this.#unread.values()];
-    // An unreadable shard takes precedence over a known loss, because rules wait for it.
-    const reason = reasons.find((one) => !one.startsWith(lostSamplesReason)) ?? reasons[0];
+    const reason = gravestReason([...this.#unread.values()]);
     return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
   }
 

@@ -67,14 +67,20 @@ export const accessRoutes: FastifyPluginAsync<AccessRoutesOptions> = async (app,
   });
   app.post('/logout', needs.nothing, async (request, reply) => {
     const token = readCookie(request, sessionCookie);
-    if (token !== undefined) await control.sessions.end(token);
+    if (token !== undefined && !(await control.sessions.end(token)))
+      reply.header(
+        'warning',
+        '199 - "no quorum has confirmed the logout; other nodes may still accept the login"',
+      );
     setCookie(reply, sessionCookie, '', 0);
     return reply.code(204).send();
   });
   app.get('/audit', needs.admin(), async (request, reply) => {
     const limit = Params.of(request).text('limit') ?? String(auditEntriesDefault);
     if (!/^[1-9]\d*$/.test(limit)) return plainError(reply, 400, 'limit must be a positive number');
-    return sendData(reply, await control.audit.list(Number(limit)));
+    const warn = (): void =>
+      void reply.header('warning', '110 - "no leader responded; entries may be missing"');
+    return sendData(reply, await control.audit.list(Number(limit), warn));
   });
   registerOidc(app, options);
 };

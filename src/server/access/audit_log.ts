@@ -42,8 +42,8 @@ export class AuditLog {
   }
 
   /** Newest first. */
-  async list(limit: number): Promise<AuditEntry[]> {
-    await this.#deps.records.catchUp();
+  async list(limit: number, onStale?: () => void): Promise<AuditEntry[]> {
+    if (!(await this.#deps.records.catchUp())) onStale?.();
     const entries = this.#deps.records.list().toReversed();
     return entries.sort((a, b) => Date.parse(b.time) - Date.parse(a.time)).slice(0, limit);
   }

@@ -36,7 +36,10 @@ export class Sessions {
     return session !== undefined && session.expiresAtMs > this.#clock.nowMs() ? session.identity : undefined;
   }
 
-  async end(token: string): Promise<void> {
-    if ((await this.find(token)) !== undefined) await this.#records.set(sha256(token), undefined, 0);
+  /** Resolves with whether the login has ended on all nodes. */
+  async end(token: string): Promise<boolean> {
+    const key = sha256(token);
+    const isCurrent = this.#records.get(key) !== undefined || (await this.#records.catchUp());
+    return this.#records.get(key) === undefined ? isCurrent : this.#records.set(key, undefined, 0);
   }
 }

@@ -1,5 +1,5 @@
 /** The cluster's known gaps on the control thread: commits those that this node finds, and removes those that have ended. */
-import { type ClusterParts, changeGaps, gapsIn } from '../../cluster/index.ts';
+import { type ClusterParts, changeGaps, gapsIn, noOwnSamplesMs, splitCount } from '../../cluster/index.ts';
 import {
   CodedError,
   errorText,
@@ -10,7 +10,15 @@ import {
   type Registry,
   repeat,
 } from '../../lib/base/index.ts';
-import { describeGap, gapId, gapTime, isLoss, type KnownGap, withGap } from '../../lib/model/index.ts';
+import {
+  describeGap,
+  gapId,
+  gapTime,
+  hasShard,
+  isLoss,
+  type KnownGap,
+  withGap,
+} from '../../lib/model/index.ts';
 
 /** Reports about one event come from many targets and rules, and are committed together. */
 const tickMs = 1_000;
@@ -34,6 +42,8 @@ interface Deps {
 
 export class GapKeeper {
   readonly #deps: Deps;
+  /** The `unverified` gaps for which this node has committed a handoff. */
+  readonly #reported = new WeakSet<KnownGap>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -81,8 +91,10 @@ export class GapKeeper {
     return this.#deps.cluster.pendingGaps.list;
   }
 
+  /** After a restart without a quorum, only the Raft log has the gaps since the last snapshot. */
   get list(): readonly KnownGap[] {
-    return this.#pending.reduce(withGap, this.#committed);
+    const logged = gapsIn(this.#deps.cluster.shards.provisional.logged?.entries('feature') ?? []);
+    return [...logged, ...this.#pending].reduce(withGap, this.#committed);
   }
 
   /** The gap is committed once there is a quorum. One that names nodes is dropped if none of them was running at its time. */
@@ -128,17 +140,25 @@ export class GapKeeper {
     return member?.state === 'alive' && member.meta.startedAtMs < timeMs;
   }
 
-  /** A node that was given up, and is a member again, ends its gaps once it has handed off what it has. */
+  /** A node that was given up or could not be compared with, and is back, ends its gaps once it has handed off what it has. */
   async #endReturned(): Promise<void> {
     const { cluster, declare } = this.#deps;
     const { nodeId } = cluster;
-    const isHandedOff = (): boolean =>
-      cluster.members.committed().some(({ id, status }) => id === nodeId && status !== 'forgotten') &&
-      cluster.shards.table()?.shards.every(({ holders }) => !holders.includes(nodeId)) === true;
     const own = this.#committed.filter(
-      ({ cause, nodes }) => cause === 'node_gone' && nodes?.includes(nodeId),
+      ({ cause, nodes }) => (cause === 'node_gone' || cause === 'unverified') && nodes?.includes(nodeId),
     );
-    if (own.length === 0 || !isHandedOff()) return;
+    const table = cluster.shards.committed;
+    const isMember = (): boolean =>
+      cluster.members.committed().some(({ id, status }) => id === nodeId && status !== 'forgotten');
+    if (own.length === 0 || table === undefined || !isMember()) return;
+    for (const gap of own.filter((one) => one.cause === 'unverified' && !this.#reported.has(one))) {
+      const shards = [...table.shards.keys()].filter((shard) => hasShard(gap, shard));
+      await cluster.shards.reportData({ shards, splits: splitCount(table) }, noOwnSamplesMs);
+      this.#reported.add(gap);
+    }
+    const isHandedOff = (): boolean =>
+      isMember() && cluster.shards.table()?.shards.every(({ holders }) => !holders.includes(nodeId)) === true;
+    if (!isHandedOff()) return;
     await declare();
     const ended = new Set(own.map(gapId));
     await this.change((gaps) => (isHandedOff() ? gaps.filter((gap) => !ended.has(gapId(gap))) : gaps));
@@ -151,6 +171,8 @@ export class GapKeeper {
       const named = gap.nodes?.find((id) => cluster.members.get(id)?.state === 'alive');
       if ((named ?? cluster.raft.leader() ?? cluster.nodeId) !== cluster.nodeId) return [];
       const what = `Gap ${gapId(gap)}: ${describeGap(gap)}`;
+      if (gap.cause === 'unverified')
+        return [{ code: 'replica_unverified', severity: 'warning', message: what }];
       if (isLoss(gap)) {
         const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
         const where =

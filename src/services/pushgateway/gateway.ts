@@ -135,19 +135,25 @@ export class Gateway {
     return this.#commit({ kind: 'wipe' });
   }
 
-  async exposition(headers: IncomingHttpHeaders): Promise<{ contentType: string; parts: Uint8Array[] }> {
+  async exposition(
+    headers: IncomingHttpHeaders,
+    onStale?: () => void,
+  ): Promise<{ contentType: string; parts: Uint8Array[] }> {
     this.replica.jobs.noteRequest(headers);
     const format = negotiateFederateFormat(headers.accept ?? '');
-    const parts = await this.#render((groups) => renderExposition(groups, format));
+    const parts = await this.#render((groups) => renderExposition(groups, format), onStale);
     return { contentType: federateContentType(format), parts };
   }
 
-  groupsJson(): Promise<Uint8Array[]> {
-    return this.#render(renderGroupsJson);
+  groupsJson(onStale?: () => void): Promise<Uint8Array[]> {
+    return this.#render(renderGroupsJson, onStale);
   }
 
-  async #render(render: (groups: Iterable<Group>) => Steps<Uint8Array[]>): Promise<Uint8Array[]> {
-    const groups = await this.replica.read();
+  async #render(
+    render: (groups: Iterable<Group>) => Steps<Uint8Array[]>,
+    onStale?: () => void,
+  ): Promise<Uint8Array[]> {
+    const groups = await this.replica.read(onStale);
     return this.#rendering(() => inSlices(render(groups), newPace(this.#deps.clock)));
   }
 

@@ -65,10 +65,10 @@ export class Replica {
     );
   }
 
-  /** Includes every acknowledged change, or is the last known state if no leader responds. */
-  async read(): Promise<Iterable<Group>> {
+  /** Includes every acknowledged change, unless no leader responds, in which case it calls `onStale`. */
+  async read(onStale?: () => void): Promise<Iterable<Group>> {
     const { cluster } = this.#deps;
-    if (!cluster.raft.isFrozen) await cluster.raft.catchUp(catchUpDeadlineMs);
+    if (cluster.raft.isFrozen || !(await cluster.raft.catchUp(catchUpDeadlineMs))) onStale?.();
     if (!this.#isUsable())
       throw new PushError(503, 'this node has not caught up with the cluster since it started');
     return decodeAll(this.liveEntries());

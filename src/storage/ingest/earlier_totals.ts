@@ -98,6 +98,8 @@ export class EarlierTotals {
     // though the write is never acknowledged.
     if (this.#view.hasQuorum && !(await this.#deps.isTableCurrent()))
       throw unavailable('the shard table may be out of date');
+    if (this.#view.hasQuorum && this.#view.isUnverified(shard))
+      throw unavailable(`the totals of shard ${shard} are not verified yet`);
     if (this.#view.awaitsHandoff(shard, handoffWaitMs))
       throw unavailable(`the totals of shard ${shard} are being handed off`);
     const ranges = rangesOf(batch, this.#clock.nowMs());

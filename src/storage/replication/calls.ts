@@ -1,5 +1,6 @@
 /** The calls about a worker's transfers, scrubs and handoffs. */
 
+import type { Comparison } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import {
   type CallHandlers,
@@ -8,10 +9,11 @@ import {
   type WorkerCall,
   workerCall,
 } from '../../lib/calls/index.ts';
-import { actorErrorCodes, type HostedShards } from '../shards/index.ts';
+import { actorErrorCodes, type HostedShards, type PeerChannel } from '../shards/index.ts';
 import type { Handoff } from './handoff.ts';
 import type { MoveReport, Moves } from './moves.ts';
 import type { ScrubStatus } from './repair/scrubber.ts';
+import { compareStamps, type StampsRequest } from './repair/start_check.ts';
 import type { Repair } from './repair/start_repair.ts';
 import type { Replication } from './replication.ts';
 
@@ -28,7 +30,13 @@ export const declareCall: LocalCall<{ version: number; timesShared: number }, vo
   deadlineMs: 60_000,
 });
 
+export const compareStampsCall: LocalCall<StampsRequest, [Comparison, number[]][]> = localCall(
+  'compareStamps',
+  { deadlineMs: 10_000 },
+);
+
 interface Parts {
+  readonly peers: PeerChannel;
   readonly calls: CallHandlers;
   readonly hosted: HostedShards;
   readonly moves: Moves;
@@ -37,7 +45,16 @@ interface Parts {
   readonly handOver: Handoff;
 }
 
-export function handleReplicationCalls({ calls, hosted, moves, repair, replication, handOver }: Parts): void {
+export function handleReplicationCalls({
+  calls,
+  hosted,
+  moves,
+  peers,
+  repair,
+  replication,
+  handOver,
+}: Parts): void {
+  calls.handle(compareStampsCall, (request) => compareStamps(request, hosted, peers));
   // The first shard number identifies this worker among the node's results.
   calls.handle(movesCall, () =>
     moves.report().map((move, _, [first = move]) => ({ ...move, worker: first.shard })),

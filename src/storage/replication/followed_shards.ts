@@ -4,6 +4,7 @@ import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
 import type { ClusterView, HostedShards } from '../shards/index.ts';
 import { warnUnstored } from './block_receiver.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
+import type { LossTracker } from './repair/loss_tracker.ts';
 import type { ReplicaRoom } from './replica_room.ts';
 import type { Replication } from './replication.ts';
 import { emptyReplica, type Probe, type ProbeResult, respondToProbes } from './sync/probe.ts';
@@ -23,6 +24,7 @@ interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
   readonly room?: ReplicaRoom | undefined;
+  readonly repair?: { readonly losses: Pick<LossTracker, 'standingOf'> };
   readonly replication: Pick<Replication, 'actors' | 'running'>;
 }
 
@@ -79,13 +81,18 @@ export class FollowedShards {
       // Nodes that start together compare before either adopts the table of a split.
       const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
       if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
+      const standing = this.#deps.repair?.losses.standingOf(shard);
       if (purpose !== 'handoff' && !hosted.hasData(shard))
         return purpose === 'follow' && probe.stamps.size > 0 && this.#deps.room?.accepts(shard) === false
           ? undefined
-          : emptyReplica;
+          : { ...emptyReplica, standing };
       await hosted.host(shard);
       const actor = this.#deps.replication.actors.get(shard);
-      return actor?.ask<ProbeResult>((replyTo) => ({ type: 'probe', probe, replyTo }), responseDeadlineMs);
+      const result = await actor?.ask<ProbeResult>(
+        (replyTo) => ({ type: 'probe', probe, replyTo }),
+        responseDeadlineMs,
+      );
+      return result && { ...result, standing };
     });
   }
 

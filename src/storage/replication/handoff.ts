@@ -51,6 +51,8 @@ interface Deps extends BlockDeps {
   readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
   /** How long a query may run, and so still read handed-off data. */
   readonly queryTimeoutMs: number;
+  /** No data that the table does not list is older. Default 0. */
+  readonly unlistedFromMs?: () => number;
   /** The shard's unsent remote write positions, for the owner to continue from. */
   readonly notesOf?: (store: ShardReader) => readonly BatchMetadata[];
 }
@@ -68,6 +70,7 @@ export class Handoff {
   /** At most one timer, however many shards failed. */
   #retry: Timer | undefined;
   #timesShared = 0;
+  #declaredFromMs: number | undefined;
 
   constructor(view: ClusterView, hosted: Shards, router: Pick<Router, 'write'>, deps: Deps) {
     this.#view = view;
@@ -87,7 +90,7 @@ export class Handoff {
     // owner.
     if (this.#view.isProvisional) this.#giveAgain();
     for (const shard of this.#hosted.hosted) {
-      this.#of(shard).noteListed(this.#isHolder(shard));
+      this.#of(shard).noteListed(this.#isPending(shard));
       // New writes have not been handed off. A round may outlast this node's ownership.
       if (this.#view.owns(shard)) this.#of(shard).reset();
     }
@@ -143,6 +146,7 @@ export class Handoff {
   }
 
   #giveAgain(): void {
+    this.#declaredFromMs = undefined;
     for (const handoff of this.#shards.values()) handoff.reset();
   }
 
@@ -172,7 +176,9 @@ export class Handoff {
     await this.#declare();
     const isDue = (shard: number): boolean =>
       this.#hasLiveOwner(shard) &&
-      (this.#isHolder(shard) ? !this.#isGiven(shard) : this.#of(shard).isOffered || this.#isLeftover(shard));
+      // The end of the handoff would also end the warning.
+      !(this.#view.isUnverified(shard) && this.#isPending(shard)) &&
+      (this.#isPending(shard) ? !this.#isGiven(shard) : this.#of(shard).isOffered || this.#isLeftover(shard));
     const shards = [...this.#view.table.shards.keys()].filter((shard) => this.#hosted.isMine(shard));
     const waiting = shards.filter(isDue).values();
     const giveSome = async (): Promise<void> => {
@@ -202,9 +208,16 @@ export class Handoff {
       return !this.#isGiven(shard) && this.#hasSamples(shard);
     });
     const shards = unlisted.filter((shard) => this.#hasLiveOwner(shard));
-    if (shards.length === 0) return unlisted.length === 0;
-    const found = callThread(this.#deps.control, foundDataCall, { shards, splits });
+    const fromMs = this.#deps.unlistedFromMs?.() ?? 0;
+    // The handoffs that the table lists already may now include older samples.
+    const isOlder =
+      this.#view.isUnlisted &&
+      fromMs !== this.#declaredFromMs &&
+      this.#hosted.hosted.some((shard) => this.#isPending(shard));
+    if (shards.length === 0 && !isOlder) return unlisted.length === 0;
+    const found = callThread(this.#deps.control, foundDataCall, { shards, splits, fromMs });
     const isTold = await this.#isCommitted('Found local data that the shard table does not list', found);
+    if (isTold) this.#declaredFromMs = fromMs;
     return isTold && shards.length === unlisted.length;
   }
 
@@ -232,7 +245,7 @@ export class Handoff {
     return isUnlisted ? dataNodes(entry).includes(self) : isListed(entry, self);
   }
 
-  #isHolder(shard: number): boolean {
+  #isPending(shard: number): boolean {
     return this.#view.table.shards[shard]?.holders.includes(this.#view.self) === true;
   }
 
@@ -258,13 +271,13 @@ export class Handoff {
     // The table may have changed since the shards were listed.
     if (this.#view.owns(shard)) return;
     // An offer confirms nothing, because the replica goes on taking records.
-    if (this.#isHolder(shard) || this.#isLeftover(shard)) handoff.beginTransfer();
+    if (this.#isPending(shard) || this.#isLeftover(shard)) handoff.beginTransfer();
     handoff.endTransfer((await this.#transfer(shard)) ? epoch : undefined);
   }
 
   /** Resolves with whether the owner has everything. */
   async #transfer(shard: number): Promise<boolean> {
-    const isPending = this.#isHolder(shard);
+    const isPending = this.#isPending(shard);
     const isOver = this.#watch(shard);
     try {
       await this.#hosted.change(shard, { type: 'barrier' });
@@ -318,7 +331,7 @@ export class Handoff {
   /** Reports completed handoffs to the Raft group, and repeats that until the table shows them. */
   async #report(): Promise<void> {
     const shards = [...this.#shards.keys()].filter(
-      (shard) => this.#of(shard).state === 'confirmed' && this.#isGiven(shard) && this.#isHolder(shard),
+      (shard) => this.#of(shard).state === 'confirmed' && this.#isGiven(shard) && this.#isPending(shard),
     );
     if (shards.length === 0) return;
     const epochs = shards.map((shard) => this.#epochOf(shard));

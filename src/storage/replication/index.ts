@@ -1,4 +1,11 @@
-export { declareCall, handleReplicationCalls, movesCall, scrubCall, startScrubCall } from './calls.ts';
+export {
+  compareStampsCall,
+  declareCall,
+  handleReplicationCalls,
+  movesCall,
+  scrubCall,
+  startScrubCall,
+} from './calls.ts';
 export { Deletions03 } from './compat/deletions_0_3.ts';
 export { DeletionLog } from './deletion_log.ts';
 export { FollowedShards } from './followed_shards.ts';

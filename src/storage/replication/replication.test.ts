@@ -5,7 +5,13 @@ import { isCall, type Received } from '../../lib/calls/testing/index.ts';
 import { WriteBatchBuilder } from '../../lib/model/index.ts';
 import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import { changeInSyncCall, type SyncChange } from '../shards/index.ts';
-import { FatalStoreError, type Replicate, type ShardStore, StoreError } from '../tsdb/index.ts';
+import {
+  type AppendOptions,
+  FatalStoreError,
+  type Replicate,
+  type ShardStore,
+  StoreError,
+} from '../tsdb/index.ts';
 import { encodeStatuses, type FrameStatus } from './frames.ts';
 import { ReplicaNode, syncWithoutData } from './testing/replica_node.ts';
 
@@ -28,7 +34,8 @@ class World {
     setReplicator: (replicate: Replicate | undefined) => {
       this.#replicate = replicate;
     },
-    appendAll: async () => {
+    appendAll: async (_: unknown, { precondition }: AppendOptions) => {
+      precondition?.();
       if (this.appendError !== undefined) throw this.appendError;
       await this.#replicate?.(new Uint8Array(1), {});
       return [];

@@ -174,9 +174,9 @@ export class ClusterView {
   }
 
   /**
-   * `avoided` nodes are read only where no other replica is available. `isNear` is as in `nearAssignment`.
+   * `avoided` nodes are read only where no other replica is available. `doubted` ones come before those. `isNear` is as in `nearAssignment`.
    */
-  assignmentWithout(avoided: NodeSet, isNear = false): Assignment {
+  assignmentWithout(avoided: NodeSet, isNear = false, doubted?: NodeSet): Assignment {
     const nowMs = this.#clock.monotonicMs();
     const { table, live, unlisted, unreachable = [] } = this.#state;
     const living = new Set(live.filter((node) => !unreachable.includes(node)));
@@ -186,13 +186,14 @@ export class ClusterView {
     const near = isNear ? { near: this.self } : {};
     const assignment = assignmentOf(table, {
       live: living,
-      avoided,
+      avoided: doubted ? { has: (node) => avoided.has(node) || this.#avoided.has(node) } : avoided,
+      doubted,
       isSettled,
       unlisted,
       isCommitted: this.hasQuorum,
       ...near,
     });
-    return { ...assignment, isFrozen: !this.hasQuorum, isNear };
+    return { ...assignment, lacksQuorum: !this.hasQuorum, isNear };
   }
 
   isLive(nodeId: string): boolean {
@@ -238,7 +239,7 @@ export class ClusterView {
 
   /** Whether this node has a quorum and uses the committed table. */
   get hasQuorum(): boolean {
-    return this.#state.isFrozen !== true && !this.isProvisional;
+    return this.#state.lacksQuorum !== true && !this.isProvisional;
   }
 
   /** Whether this node may have data that the table does not list, and that other nodes may lack. */
@@ -287,6 +288,10 @@ export class ClusterView {
     return this.#clock.monotonicMs() - (this.#ownedSinceMs[shard] ?? 0) < recentMs;
   }
 
+  isUnverified(shard: number): boolean {
+    return this.#state.unverified?.has(shard) === true;
+  }
+
   owns(shard: number): boolean {
     return this.table.shards[shard]?.owner === this.self;
   }
@@ -300,8 +305,8 @@ export class ClusterView {
   /** Applies an update, ignoring a table older than the known one. */
   update(news: ClusterState): void {
     const isOld = news.table.version < this.#state.table.version;
-    const { table, disks, isProvisional = false } = isOld ? this.#state : news;
-    const state = { ...news, table, isProvisional, ...(disks === undefined ? {} : { disks }) };
+    const { table, disks, unverified, isProvisional = false } = isOld ? this.#state : news;
+    const state = { ...news, table, unverified, isProvisional, ...(disks === undefined ? {} : { disks }) };
     const nowMs = this.#clock.monotonicMs();
     const before = this.#state.table;
     this.#ownedSinceMs = state.table.shards.map((entry, shard) =>

@@ -34,8 +34,8 @@ export const pingCall: LocalCall<string, unknown> = localCall('ping', long);
 export const listenerOpenedCall: LocalCall<Listener, void> = localCall('listenerOpened', long);
 /** Persists that the node stores data for an owner without a quorum. */
 export const noteUnlistedCall: LocalCall<void, void> = localCall('noteUnlisted');
-/** There is data of these shards here that the table does not list. */
-export const foundDataCall: LocalCall<Shards, void> = localCall('foundData', long);
+/** There is data of these shards here that the table does not list. None of it is older than `fromMs`. */
+export const foundDataCall: LocalCall<Shards & { fromMs: number }, void> = localCall('foundData', long);
 /** The owners in these epochs have all data of these shards. Each shard is one Raft proposal. */
 export const handedOverCall: LocalCall<Epochs, void> = localCall('handedOver', long);
 /** A replica of these shards has caught up with their owner in these epochs, or has timed out. */

@@ -13,19 +13,21 @@ function worker(holders: string[] = []) {
   ];
   const view = {
     self: 'a',
+    isUnverified: () => false,
     deletions: { last: 7 },
     table: { shards: [{ holders }] },
     learnsOfDeletion: () => learned.promise,
   };
+  const store = { lastDeletion: 0 };
   const fence = new DeletionFence(
     view as never,
-    { opening: new Map(), hosted: [0], change: () => applied.promise as never },
+    { opening: new Map(), hosted: [0], store: () => store as never, change: () => applied.promise as never },
     clock,
   );
   const reads: number[] = [];
   const read = (lastDeletion: number) =>
     fence.pass(async () => reads.push(view.deletions.last), lastDeletion);
-  return { clock, view, applied, learned, reads, read };
+  return { clock, view, applied, learned, reads, read, fence, store };
 }
 
 test('a node that has been unreachable reads nothing until its shards have applied a deletion', async () => {
@@ -56,4 +58,12 @@ test('a read fails if the worker does not learn of that deletion', async () => {
   learned.resolve(false);
   await assert.rejects(read(8), /deletion/);
   assert.deepEqual(reads, []);
+});
+
+test('a shard that is slow to apply a deletion is read with a warning, until it has', async () => {
+  const { clock, read, fence, store } = worker();
+  await Promise.all([read(7), clock.advance(1_000)]);
+  assert.equal(fence.doubtOf(0), 'has yet to apply a deletion');
+  store.lastDeletion = 7;
+  assert.equal(fence.doubtOf(0), undefined);
 });

@@ -75,7 +75,7 @@ export interface HostedShardsOptions {
 
 export interface ReadableShards {
   readonly stores: readonly ShardReader[];
-  /** Why a shard has no store. */
+  /** Why a shard has no store, or one that is in doubt. */
   readonly unopened: Map<number, string>;
   readonly pastChanges: PastChanges;
   readonly groups: ShardGroups;
@@ -121,7 +121,7 @@ export class HostedShards {
   readonly #unopenedCount: Gauge;
   /** Cached, because queries pass the same shard lists until the next table. */
   readonly #ownOf = new WeakMap<readonly number[], readonly number[]>();
-  readonly #pastChanges = new PastChanges();
+  readonly pastChanges: PastChanges = new PastChanges();
   readonly #groups: ShardGroups;
   /** For the whole cluster, as the control thread last reported it. */
   unevenRetention: readonly UnevenRetention[] = [];
@@ -129,6 +129,8 @@ export class HostedShards {
   readonly opening: Map<number, Promise<unknown>> = new Map();
   /** Called when a shard was opened, before it accepts any change. */
   onOpened: (shard: number) => void = () => undefined;
+  /** Why a result from this replica needs a warning. */
+  doubtOf: (shard: number) => string | undefined = () => undefined;
 
   private constructor(options: HostedShardsOptions, deps: Deps) {
     this.#options = options;
@@ -183,7 +185,7 @@ export class HostedShards {
       isLeftover: (shard) => layout.hasLeftovers === true && storeOfShard(shard, layout) !== store,
       reserve: this.#options.reserve,
       quotas: this.#options.quotas,
-      pastChanges: this.#pastChanges,
+      pastChanges: this.pastChanges,
       ...(integrity && { integrity }),
       cacheBytes: Math.ceil((this.#options.blockCacheBytes ?? cacheBytesOfNode) / layout.stores),
       fsync,
@@ -471,11 +473,13 @@ export class HostedShards {
     // This runs over all shards for each small query, so it is kept minimal.
     for (const shard of shards) {
       const store = this.#stores.get(shard);
+      const doubt = this.doubtOf(shard);
+      if (doubt !== undefined) unopened.set(shard, doubt);
       if (store !== undefined) stores.push(store);
       else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
     }
     const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
-    return { stores, unopened, pastChanges: this.#pastChanges, groups: this.#groups, onRead };
+    return { stores, unopened, pastChanges: this.pastChanges, groups: this.#groups, onRead };
   }
 
   /** Retries the shards that could not be opened. */

@@ -58,8 +58,11 @@ export interface ClusterState {
   readonly deletions?: DeletionList;
   /** No older than the table. */
   readonly bucket?: BucketState | undefined;
-  /** There is no quorum. */
-  readonly isFrozen?: boolean;
+  /** The shards of the table whose replicas on this node may lack acknowledged samples. */
+  readonly unverified?: ReadonlySet<number> | undefined;
+  /** The first comparison with the other replicas is under way, and worth waiting for. */
+  readonly isComparing?: boolean;
+  readonly lacksQuorum?: boolean;
   /** The table was made locally, without a quorum. */
   readonly isProvisional?: boolean;
 }

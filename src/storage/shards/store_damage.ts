@@ -1,6 +1,6 @@
 /** What the stores of one worker have lost to damage, by shard. */
 import type { Clock } from '../../lib/base/index.ts';
-import { lostSamplesReason } from '../../lib/model/index.ts';
+import { doubtReason, lostSamplesReason } from '../../lib/model/index.ts';
 import {
   formatRange,
   type Loss,
@@ -81,6 +81,7 @@ export class StoreDamage {
       .filter((loss) => loss.fromMs <= toMs && loss.toMs >= fromMs);
     if (losses.length === 0) return;
     const reason = `${lostSamplesReason} (${formatRange(losses)})`;
-    for (const { shard } of losses) if (!reasons.has(shard)) reasons.set(shard, reason);
+    for (const { shard } of losses)
+      if (reasons.get(shard)?.startsWith(doubtReason) !== false) reasons.set(shard, reason);
   }
 }

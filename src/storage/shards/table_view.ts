@@ -3,7 +3,7 @@
  * Pure; recomputed when either changes.
  */
 import { readersOf, type ShardEntry, type ShardTable } from '../../cluster/index.ts';
-import type { Assignment, ShardsAt, UnreachableShards } from '../../lib/model/index.ts';
+import type { Assignment, NodeSet, ShardsAt, UnreachableShards } from '../../lib/model/index.ts';
 import { nearReaders } from './near_readers.ts';
 
 /** A query may use a table that was confirmed current this long ago. */
@@ -28,6 +28,8 @@ export interface ReadableMembers {
   readonly live: ReadonlySet<string>;
   /** Live nodes that are not read if another replica will do. */
   readonly avoided?: { has(node: string): boolean };
+  /** Nodes that respond, but with a warning. */
+  readonly doubted?: NodeSet | undefined;
   /** Whether the shard's owner has had the time to scrape every target and evaluate every rule. */
   readonly isSettled: (shard: number) => boolean;
   /** Nodes that may have data of every shard. */
@@ -45,7 +47,7 @@ export interface ReadableMembers {
  * that are down are missing. The owner or its substitute comes first, since its value wins for equal timestamps.
  */
 export function assignmentOf(table: ShardTable, members: ReadableMembers): Assignment {
-  const { live, avoided, isSettled, unlisted = [], isCommitted = false, near } = members;
+  const { live, avoided, doubted, isSettled, unlisted = [], isCommitted = false, near } = members;
   const canBeQueried = (node: string): boolean => live.has(node) && avoided?.has(node) !== true;
   const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeQueried);
   const whole = new ShardsByNode();
@@ -57,7 +59,9 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     const isAsked = (node: string): boolean =>
       live.has(node) && (avoided?.has(node) !== true || entry.holders.includes(node));
     const isLive = entry.inSync.some(isAsked) ? isAsked : (node: string): boolean => live.has(node);
-    const { readers, missing: gone } = readersOf(entry, isLive, preferred[shard]);
+    const sure =
+      doubted && [entry.owner, ...entry.inSync].find((node) => canBeQueried(node) && !doubted.has(node));
+    const { readers, missing: gone } = readersOf(entry, isLive, sure ?? preferred[shard]);
     const others = unlisted.filter((node) => !readers.includes(node) && !gone.includes(node));
     const living = [...readers, ...others.filter((node) => live.has(node))];
     const away = isSettled(shard) ? past : present;

@@ -89,6 +89,7 @@ export class ShardReads {
     const entry = table.shards[shard];
     if (!this.#view.hasQuorum) throw unavailable('the cluster has no quorum');
     if (entry?.inSync.includes(self) !== true) throw unavailable(`shard ${shard} is not in sync here`);
+    if (this.#view.isUnverified(shard)) throw unavailable(`shard ${shard} is not verified here yet`);
     const down = assignment.missing.find(({ shards }) => shards.includes(shard));
     if (down !== undefined) throw unavailable(`node ${down.nodeId} has data of shard ${shard} and is down`);
     if (assignment.scattered.some(({ shards }) => shards.includes(shard)))
@@ -99,6 +100,8 @@ export class ShardReads {
     const gap = this.#view.state.gaps?.find(
       (one) => isLoss(one) && hasShard(one, shard) && one.fromMs <= range.toMs && one.toMs >= range.fromMs,
     );
+    if (gap?.cause === 'unverified' && gap.nodes?.some((node) => this.#view.isLive(node)))
+      throw unavailable(`shard ${shard} is being verified`);
     // Waiting does not help, so the client must not retry.
     if (gap !== undefined)
       throw badRequest(

@@ -65,6 +65,7 @@ async function backfillRule(
   const writer = client.writer({ onProgress: showProgress });
   const warnings = new Set<string>();
   let [samples, present, failed] = [0, 0, 0];
+  let fillsGaps = true;
   let firstError: string | undefined;
   const fillUpTo = async (until: number): Promise<WriteCounts> => {
     while (since <= until) {
@@ -76,6 +77,7 @@ async function backfillRule(
         samples += series.timestamps.length;
       }
       for (const warning of part.warnings) warnings.add(warning);
+      fillsGaps &&= part.fillsGaps === true;
       present += part.present;
       failed += part.failedEvaluations;
       firstError ??= part.error;
@@ -100,7 +102,9 @@ async function backfillRule(
   if (failed > 0)
     progress.say(`${name}: ${counted(failed, 'evaluation')} failed and left gaps, first ${firstError}`);
   // A power failure costs the inputs a second at most, which leaves no step without its result.
-  const powerLost = describeGap({ cause: 'power_lost' });
+  const harmless = [describeGap({ cause: 'power_lost' })];
+  // A range that spans the missed scrapes has results all the same, and the gap of the scrapes warns of those.
+  if (fillsGaps) harmless.push(describeGap({ cause: 'not_scraped' }));
   if (failed > 0) return 'failed';
-  return [...warnings].every((text) => text.includes(powerLost)) ? 'filled' : 'lacksInputs';
+  return [...warnings].every((text) => harmless.some((one) => text.includes(one))) ? 'filled' : 'lacksInputs';
 }

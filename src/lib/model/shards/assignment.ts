@@ -28,7 +28,7 @@ export interface Assignment {
   /** Shards for which a node with data is down. */
   readonly missing: readonly UnreachableShards[];
   /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
-  readonly isFrozen?: boolean;
+  readonly lacksQuorum?: boolean;
   /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */
   readonly isNear?: boolean;
 }

@@ -4,11 +4,12 @@ import { metricNameLabel } from '../labels/labels.ts';
 import { type Matcher, metricNameOf } from '../labels/matcher.ts';
 import { mayHaveMetric, metricFilterOf } from './metric_filter.ts';
 
-/** The first three causes lose stored samples. With the others, the samples never reached the disk. */
+/** With the first four causes, stored samples may be gone. With the others, the samples never reached the disk. */
 export type GapCause =
   | 'disk_lost'
   | 'damaged'
   | 'node_gone'
+  | 'unverified'
   | 'power_lost'
   | 'not_scraped'
   | 'rule_steps'
@@ -23,7 +24,7 @@ export interface KnownGap {
   /** Both ends are included. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** The nodes that had the samples, or the other totals. For `node_gone`, the return of any of them ends the gap. */
+  /** The nodes that had the samples, or the other totals. For `node_gone` and `unverified`, the return of any of them ends the gap. */
   readonly nodes?: readonly string[];
   /** Ascending shard numbers out of `of`. Each includes the shards later split from it. Absent: all shards. */
   readonly shards?: { readonly numbers: readonly number[]; readonly of: number };
@@ -45,7 +46,7 @@ const shardsMax = 512;
 const sameEventMs = 60_000;
 
 export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
-  cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone';
+  cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone' || cause === 'unverified';
 
 export const isRuleGap = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
   cause === 'rule_steps' || cause === 'rule_inputs';
@@ -84,6 +85,7 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
     disk_lost: `${who} lost samples with the data directory`,
     damaged: nodes.length === 0 ? 'damaged samples were lost' : `${who} lost samples to disk damage`,
     node_gone: `${who} left the cluster with samples that no other node has`,
+    unverified: `restarted replicas could not be compared with ${nodes.length === 0 ? 'those on a lost disk' : who}`,
     power_lost: 'the last writes before a power failure may be missing',
     not_scraped: 'targets were not scraped',
     rule_steps: 'rule results are missing',
@@ -152,6 +154,7 @@ export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): r
 /** Updates the gaps for a departed node that has since lost its disk. */
 export function withoutDiskOf(gaps: readonly KnownGap[], nodeId: string): readonly KnownGap[] {
   return gaps.map((gap) => {
+    if (gap.cause === 'unverified' && gap.nodes?.includes(nodeId)) return { ...gap, nodes: [] };
     if (gap.cause !== 'node_gone' || gap.nodes?.includes(nodeId) !== true) return gap;
     const nodes = gap.nodes.filter((id) => id !== nodeId);
     return nodes.length === 0 ? { ...gap, cause: 'disk_lost' } : { ...gap, nodes };

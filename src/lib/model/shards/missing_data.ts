@@ -14,3 +14,6 @@ export const lostSamplesReason = 'lost samples to disk damage';
 
 /** Prefix of the reason when a shard's blocks in the bucket cannot be read. */
 export const bucketReason = 'cannot read the bucket';
+
+/** Prefix of the reason for a shard that was read, but that another replica may know better. */
+export const doubtReason = 'has yet to';

@@ -24,8 +24,11 @@ interface PushgatewayBackend {
   }): Promise<void>;
   delete(path: string): Promise<void>;
   wipe(): Promise<void>;
-  exposition(headers: IncomingHttpHeaders): Promise<{ contentType: string; parts: Uint8Array[] }>;
-  groupsJson(): Promise<Uint8Array[]>;
+  exposition(
+    headers: IncomingHttpHeaders,
+    onStale?: () => void,
+  ): Promise<{ contentType: string; parts: Uint8Array[] }>;
+  groupsJson(onStale?: () => void): Promise<Uint8Array[]>;
 }
 
 export interface PushgatewayApiOptions {
@@ -101,11 +104,11 @@ function registerReads(
   { backend, status, isReady, pageUrl }: PushgatewayApiOptions,
 ): void {
   app.get('/metrics', needs.fullViewer, async ({ headers }, reply) => {
-    const { contentType, parts } = await (await backend()).exposition(headers);
+    const { contentType, parts } = await (await backend()).exposition(headers, warner(reply));
     return sendParts(reply.header('content-type', contentType), parts);
   });
   app.get('/api/v1/metrics', needs.fullViewer, async (_request, reply) => {
-    const parts = await (await backend()).groupsJson();
+    const parts = await (await backend()).groupsJson(warner(reply));
     return sendParts(
       reply.headers({ 'content-type': 'application/json', 'cache-control': 'no-store' }),
       parts,
@@ -134,3 +137,6 @@ export const pushgatewayApi: FastifyPluginAsync<PushgatewayApiOptions> = async (
   registerReads(app, options);
   refuseTheRest();
 };
+
+const warner = (reply: FastifyReply) => (): void =>
+  void reply.header('warning', '110 - "no leader responded; the groups may be out of date"');

@@ -177,6 +177,8 @@ function onTick(state: ReplicaState, follower: Follower, { isLate, mayJoin }: Pe
   const isDue = joining === undefined || nowMs - joining.atMs > joinRetryMs;
   if (!mayJoin || confirmedMs === undefined || !isDue || isMember || state.entry.holders.includes(node))
     return;
+  // The follower would count as complete with no more than this replica has.
+  if (state.cluster.unverified?.has(state.shard) === true) return;
   if (nowMs - confirmedMs > confirmationMsMax) {
     becomeIdle(state, follower, 0);
     return;

@@ -1,7 +1,6 @@
 /**
  * Follows the samples that this worker's stores lost, from detection to repair. Until the Raft group has taken the node
- * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write. The same holds
- * for shards that the start finds behind their other replicas.
+ * out of those shards' in-sync sets, the worker gets no committed table, so it serves no query and takes no write.
  */
 
 import { emptyTable, type ShardEntry, type ShardTable } from '../../../cluster/index.ts';
@@ -25,24 +24,20 @@ import {
   dataLostCall,
   type HostedShards,
   isListed,
-  type PeerChannel,
   repeatDeletions,
   tableValidMs,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
-import { compareReplicas, startProbes } from './start_check.ts';
+import type { Standing } from '../sync/probe.ts';
 
 const retryMs = 500;
 const tablePollMs = 10;
-/** How long a start repeats a partial comparison. The other node then counts as down. */
-const compareMs = { max: 10_000, pause: 100 } as const;
 /** How long a query that this worker coordinates waits for the report. */
 const queryWaitMs = 5_000;
 
 interface Deps {
   readonly view: ClusterView;
   readonly control: Thread;
-  readonly peers: Pick<PeerChannel, 'replicate'>;
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -64,6 +59,7 @@ export class LossTracker {
   readonly #deps: Deps;
   #isReported = false;
   #reporting: Promise<void> | undefined;
+  #withheld: PromiseWithResolvers<void> | undefined;
   #latest: ClusterState | undefined;
 
   constructor(hosted: HostedShards, deps: Deps) {
@@ -93,20 +89,32 @@ export class LossTracker {
     }
     if (!this.#isReported && this.#reporting === undefined) {
       this.#recognizeGaps(state);
-      this.#isReported = this.#damaged.length + startProbes(state, this.#hosted).size === 0;
+      this.#isReported = this.#damaged.length === 0;
     }
-    if (this.#isReported) {
+    if (this.#isReported && state.isComparing !== true) {
       follow(state);
+      this.#withheld?.resolve();
+      this.#withheld = undefined;
       this.#advance(state);
       return;
     }
     // A provisional table stays in force, so that its scrapes go on.
     if (this.#damaged.length > 0 || !this.#deps.view.isProvisional)
       follow({ ...state, table: emptyTable(state.table.shards.length) });
+    this.#withheld ??= Promise.withResolvers();
+    if (this.#isReported) return;
     this.#reporting ??= this.#report().then(
       () => this.onCluster(this.#latest ?? state, follow),
       () => undefined,
     );
+  }
+
+  /** What this replica's stamps are worth to another that verifies itself. */
+  standingOf(shard: number): Standing {
+    const state = this.#latest;
+    const isInSync = state && isCommitted(state) && state.table.shards[shard]?.inSync.includes(state.self);
+    if (!isInSync || !this.#isReported) return 'outOfSync';
+    return state.unverified?.has(shard) ? 'unverified' : 'verified';
   }
 
   #lostShards(): Set<number> {
@@ -130,9 +138,8 @@ export class LossTracker {
 
   /** Delays `run` while a table is being withheld, so that the first queries after a start do not fail. */
   whenServing<T>(run: () => Promise<T>): Promise<T> {
-    if (this.#isReported || this.#reporting === undefined || this.#latest?.isProvisional === true)
-      return run();
-    return Promise.race([this.#reporting, delay(this.#deps.clock, queryWaitMs)]).then(run);
+    if (this.#withheld === undefined || this.#latest?.isProvisional === true) return run();
+    return Promise.race([this.#withheld.promise, delay(this.#deps.clock, queryWaitMs)]).then(run);
   }
 
   /**
@@ -174,34 +181,10 @@ export class LossTracker {
     }
   }
 
-  /** Resolves with the shards that are damaged, or behind their other replicas, under that number of splits. */
-  async #compare(): Promise<{ damaged: readonly number[]; behind: readonly number[]; splits: number }> {
-    const { clock, signal, peers } = this.#deps;
-    for (const endMs = clock.monotonicMs() + compareMs.max; ; await delay(clock, compareMs.pause, signal)) {
-      const state = this.#latest;
-      // The table is withheld while this worker splits its own stores.
-      if (state === undefined || !isCommitted(state)) continue;
-      const [damaged, splits] = [this.#damaged, this.#hosted.splits.length];
-      const { behind, isPartial } = await compareReplicas(
-        startProbes(state, this.#hosted),
-        this.#hosted,
-        peers,
-      );
-      if (!isPartial || clock.monotonicMs() >= endMs) return { damaged, behind, splits };
-    }
-  }
-
   /** Rejects only when the worker stops. */
   async #report(): Promise<void> {
     const { control, clock, log, signal } = this.#deps;
-    const { damaged, behind, splits } = await this.#compare();
-    const shards = [...new Set([...damaged, ...behind])];
-    if (behind.length > 0)
-      log.info(
-        { shards: behind.length },
-        'Other replicas have samples that this node lacks; leaving their in-sync sets',
-      );
-    this.#isReported = shards.length === 0;
+    const [shards, splits] = [this.#damaged, this.#hosted.splits.length];
     let version: number | undefined;
     while (!this.#isReported) {
       try {

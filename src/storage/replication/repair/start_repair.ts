@@ -1,9 +1,9 @@
 /** Starts a worker's handling of damaged data, full disks and replicas that differ. */
 import { CodedError, errorText, type Timer } from '../../../lib/base/index.ts';
 import type { Thread } from '../../../lib/calls/index.ts';
-import type { PeerChannel } from '../../shards/index.ts';
 import { watchLateDeletions } from '../late_deletions.ts';
 import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
+import { UnlistedStart } from '../unlisted_start.ts';
 import { DiskWatch } from './disk_watch.ts';
 import { LossTracker } from './loss_tracker.ts';
 import { Scrubber, type ScrubberDeps } from './scrubber.ts';
@@ -13,12 +13,12 @@ const tickMs = 1_000;
 interface Deps extends Omit<ScrubberDeps, 'signal'> {
   readonly antiEntropy: AntiEntropy;
   readonly control: Thread;
-  readonly peers: Pick<PeerChannel, 'replicate'>;
 }
 
 export interface Repair {
   readonly losses: LossTracker;
   readonly scrubber: Scrubber;
+  readonly unlisted: UnlistedStart;
   stop(): void;
 }
 
@@ -42,8 +42,10 @@ export function startRepair(
   watchLateDeletions(deps);
   const losses = new LossTracker(hosted, { ...deps, signal });
   const scrubber = new Scrubber({ ...deps, signal });
+  const unlisted = new UnlistedStart(view, hosted.pastChanges);
   const watch = new DiskWatch(hosted.damage.stores, { ...deps, workerIndex, minFreeBytes });
   repeat('anti-entropy', () => deps.antiEntropy.tick());
+  repeat('unlisted', async () => unlisted.tick(clock.nowMs()));
   repeat('scrub', () => scrubber.tick());
   // The control thread is ready for this message once it has sent the members.
   repeat('space', () => watch.measure().finally(() => (view.live.length > 0 ? watch.tell() : undefined)));
@@ -52,5 +54,5 @@ export function startRepair(
     stopped.abort(new CodedError('canceled', 'the worker is stopping'));
     for (const timer of timers.values()) timer.cancel();
   };
-  return { losses, scrubber, stop };
+  return { losses, scrubber, unlisted, stop };
 }

@@ -1,8 +1,11 @@
 /** How two replicas compare their stamps. A request covers many shards, and needs no shard table. */
+
+import type { Comparison } from '../../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError } from '../../../lib/base/index.ts';
 import { requestKinds } from '../../../lib/rpc/index.ts';
 import { actorErrorCodes, type PeerChannel } from '../../shards/index.ts';
 import {
+  hasStamp,
   noStamps,
   readStamp,
   readStampVector,
@@ -26,11 +29,17 @@ export interface Probe {
   readonly stamps: StampVector;
 }
 
+/** The index is the wire value. */
+const standings = ['unverified', 'verified', 'outOfSync'] as const;
+export type Standing = (typeof standings)[number];
+
 export interface ProbeResult {
   readonly stamps: StampVector;
   /** The replica may have samples that the sender lacks. */
   readonly isAhead: boolean;
   readonly own?: Stamp | undefined;
+  /** A replica that may yet report a loss is `outOfSync` too. */
+  readonly standing?: Standing | undefined;
 }
 
 export const emptyReplica: ProbeResult = { stamps: noStamps, isAhead: false };
@@ -40,6 +49,7 @@ export const isUnstamped = ({ stamps, isAhead }: ProbeResult): boolean => isAhea
 
 const formatVersion = 1;
 const flags = { isAhead: 1, hasOwn: 2 } as const;
+const standingShift = 2;
 
 function encodeList<T>(
   all: readonly T[],
@@ -82,7 +92,10 @@ export async function respondToProbes(
     (into, { shard, result }) => {
       if (result === undefined) return;
       into.varint(shard);
-      into.u8((result.isAhead ? flags.isAhead : 0) | (result.own === undefined ? 0 : flags.hasOwn));
+      const standing = standings.indexOf(result.standing ?? 'unverified') << standingShift;
+      into.u8(
+        standing | (result.isAhead ? flags.isAhead : 0) | (result.own === undefined ? 0 : flags.hasOwn),
+      );
       writeStampVector(into, result.stamps);
       if (result.own !== undefined) writeStamp(into, result.own);
     },
@@ -109,7 +122,10 @@ export async function sendProbes(
   const read = (reader: ByteReader): [number, ProbeResult] => {
     const [shard, bits, stamps] = [reader.varint(), reader.u8(), readStampVector(reader)];
     const own = (bits & flags.hasOwn) === 0 ? undefined : readStamp(reader);
-    return [shard, { stamps, isAhead: (bits & flags.isAhead) !== 0, own }];
+    return [
+      shard,
+      { stamps, isAhead: (bits & flags.isAhead) !== 0, own, standing: standings[bits >> standingShift] },
+    ];
   };
   return new Map(responses.flatMap((response) => decodeList(response, read)));
 }
@@ -122,4 +138,14 @@ export function resultFor(
   const result = results.get(shard);
   if (result !== undefined) return result;
   throw new CodedError(actorErrorCodes.unavailable, `${node} cannot compare shard ${shard} now`);
+}
+
+/** What the result proves about a replica with these stamps, if anything. Records that it has sent since the probe do not count. */
+export function comparisonOf(
+  { isAhead, stamps, standing }: ProbeResult,
+  own: StampVector,
+): Comparison | undefined {
+  if (isAhead && [...stamps].some(([writer, number]) => !hasStamp(own, { writer, number }))) return 'ahead';
+  if (standing === 'outOfSync') return undefined;
+  return standing === 'verified' ? 'complete' : 'equal';
 }

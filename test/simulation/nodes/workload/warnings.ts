@@ -28,9 +28,11 @@ export function warnedRead(clients: Clients, read: Read, warnings: readonly stri
   const excuses: NonNullable<Read['mayLack']>[] = [];
   let { beganMs } = read;
   for (const text of warnings) {
-    const shards = /for shards? ([\d, -]+) is missing$/.exec(text)?.[1];
+    const shards = /for shards? ([\d, -]+) (?:is missing|may be out of date)$/.exec(text)?.[1];
     const gap = cluster.gaps.get(/see gap (\w+)$/.exec(text)?.[1] ?? '');
     const times = text.match(/\d{4}-[\d-]+T[\d:.]+Z/g)?.map(Date.parse) ?? [];
+    if (text.includes('has yet to apply a deletion'))
+      beganMs = Math.min(beganMs, clients.wholeMsAt(read.beganMs));
     if (shards !== undefined) excuses.push((labels) => isIn(labels, shardsIn(shards)));
     else if (text.includes('has no quorum')) beganMs = Math.min(beganMs, clients.wholeMsAt(read.beganMs));
     else if (gap !== undefined && isLoss(gap)) {

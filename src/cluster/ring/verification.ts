@@ -1,0 +1,82 @@
+/**
+ * Whether a replica has what the shard table credits it with. After a start it may not: its disk may be an older copy.
+ * Pure, and without a clock, since only evidence ends the doubt. docs/design/replication.md has the rules.
+ */
+import type { ShardEntry } from './shard_table.ts';
+
+export interface Verification {
+  /** `behind`: another replica has more, which the table does not show yet. */
+  readonly state: 'unverified' | 'behind' | 'verified';
+  /** The nodes that may have acknowledged samples which this replica lacks. */
+  readonly peers: readonly string[];
+  /** Those of them that have since lost their disk. */
+  readonly emptied: readonly string[];
+}
+
+/** `complete`: the other replica has nothing more, and is itself verified. `equal`: it has nothing more. */
+export type Comparison = 'complete' | 'equal' | 'ahead';
+
+export type Evidence =
+  /** `formerTable`: one under which the node may have run after the end of its Raft log, before this start. */
+  | { readonly type: 'formerTable' | 'table'; readonly entry: ShardEntry }
+  | { readonly type: 'compared'; readonly node: string; readonly result: Comparison }
+  | { readonly type: 'diskLost' | 'gapRecorded'; readonly node: string }
+  | { readonly type: 'lossReported' | 'cleanStop' };
+
+export type VerificationTask =
+  | { readonly type: 'compare' | 'recordGap' | 'recordLastingGap'; readonly node: string }
+  | { readonly type: 'reportLoss'; readonly node: '' };
+
+export const verified: Verification = { state: 'verified', peers: [], emptied: [] };
+
+export function verify(known: Verification, self: string, evidence: Evidence): Verification {
+  if (evidence.type === 'formerTable') return withFormerTable(known, self, evidence.entry);
+  if (known.state === 'verified') return known;
+  switch (evidence.type) {
+    case 'table': {
+      const { inSync, holders: pendingHandoffs } = evidence.entry;
+      // Queries read one in-sync replica, and every node with a pending handoff.
+      if (inSync.includes(self)) return without(known, pendingHandoffs);
+      return pendingHandoffs.includes(self) ? without(known, [...inSync, ...pendingHandoffs]) : verified;
+    }
+    case 'compared':
+      if (known.state === 'behind' || evidence.result === 'ahead') return { ...known, state: 'behind' };
+      return evidence.result === 'complete' ? verified : without(known, [evidence.node]);
+    case 'diskLost':
+      return known.peers.includes(evidence.node)
+        ? { ...known, emptied: [...known.emptied, evidence.node] }
+        : known;
+    case 'gapRecorded':
+      return without({ ...known, emptied: except(known.emptied, [evidence.node]) }, [evidence.node]);
+    case 'lossReported':
+      return { ...known, state: 'unverified' };
+    case 'cleanStop':
+      return known.state === 'behind' ? known : verified;
+  }
+}
+
+/** What the node has to do for more evidence. */
+export function tasksOf({ state, peers, emptied }: Verification, { inSync }: ShardEntry): VerificationTask[] {
+  if (state === 'behind') return [{ type: 'reportLoss', node: '' }];
+  const comparable = except(peers, emptied).filter((node) => inSync.includes(node));
+  if (comparable.length > 0) return comparable.map((node) => ({ type: 'compare', node }));
+  return peers.map((node) => ({ type: emptied.includes(node) ? 'recordLastingGap' : 'recordGap', node }));
+}
+
+function withFormerTable(known: Verification, self: string, entry: ShardEntry): Verification {
+  const { inSync, holders: pendingHandoffs } = entry;
+  if (!inSync.includes(self)) return pendingHandoffs.includes(self) ? known : verified;
+  const peers = except([...new Set([...known.peers, ...inSync, ...pendingHandoffs])], [self]);
+  return peers.length === 0
+    ? verified
+    : { state: 'unverified', peers, emptied: except(known.emptied, inSync) };
+}
+
+/** The data of these nodes is accounted for. A new disk says nothing about the former one. */
+function without(known: Verification, nodes: readonly string[]): Verification {
+  const peers = except(known.peers, except(nodes, known.emptied));
+  return peers.length === 0 ? verified : { ...known, peers };
+}
+
+const except = (nodes: readonly string[], others: readonly string[]): string[] =>
+  nodes.filter((node) => !others.includes(node));

@@ -1,0 +1,38 @@
+/** Visits every state of the model within the bounds, breadth first, so that a counterexample is a shortest one. */
+import { hash } from 'node:crypto';
+import { type Bounds, World } from './model.ts';
+
+interface Path {
+  readonly name: string;
+  readonly before?: Path | undefined;
+}
+
+const namesOf = (path: Path | undefined): string[] => (path ? [...namesOf(path.before), path.name] : []);
+const idOf = ({ key }: World): string => hash('md5', key, 'base64');
+
+export function explore(bounds: Bounds): { states: number; counterexample?: string[] } {
+  const first = new World(bounds);
+  const seen = new Set<string>();
+  const queue = new Set<{ world: World; id: string; path?: Path }>([{ world: first, id: idOf(first) }]);
+  for (const visit of queue) {
+    queue.delete(visit);
+    const { world, id, path } = visit;
+    const failure = (name: string) => ({
+      states: seen.size,
+      counterexample: namesOf({ name, before: path }),
+    });
+    const readers = world.silentLoss;
+    if (readers !== undefined) return failure(`a result from ${readers} lacks samples without a warning`);
+    let isAtRest = true;
+    for (const action of world.actions()) {
+      const [name, , cost] = action;
+      const next = world.after(action);
+      const nextId = idOf(next);
+      isAtRest &&= cost !== undefined || nextId === id;
+      if (!seen.has(nextId)) queue.add({ world: next, id: nextId, path: { name, before: path } });
+      seen.add(nextId);
+    }
+    if (isAtRest && !world.isWhole) return failure('a warning or a transfer never ends');
+  }
+  return { states: seen.size };
+}

@@ -1,0 +1,33 @@
+/** TORCHRING_EXHAUSTIVE_FAULTS=4 raises the bound. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { explore } from './explore.ts';
+
+const faults = Number(process.env['TORCHRING_EXHAUSTIVE_FAULTS'] ?? 2);
+const all = { writes: 2, crashes: 3, lostTails: 1, timeouts: 2, partitions: 1, moves: 1, splits: 1, faults };
+const restarts = {
+  ...all,
+  writes: 1,
+  crashes: 2,
+  timeouts: 0,
+  partitions: 0,
+  moves: 0,
+  splits: 0,
+  faults: 3,
+};
+
+for (const [name, bounds] of [
+  [`any ${faults} faults`, all],
+  ['two crashes and a lost tail', restarts],
+] as const) {
+  test(`in every order of ${name}, a result is complete or warns, and the warnings end`, (context) => {
+    const { states, counterexample } = explore(bounds);
+    context.diagnostic(`${states} states`);
+    assert.equal(counterexample?.join('\n'), undefined);
+  });
+}
+
+test('the check finds that trusting the disk after a timeout loses samples', () => {
+  const { counterexample = [] } = explore({ ...restarts, trustsOnTimeout: true });
+  assert.match(counterexample.join('\n'), /older copy.*without a warning$/s);
+});
