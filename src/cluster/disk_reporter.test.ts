@@ -5,7 +5,6 @@ import type { ControlCommand } from './control/commands.ts';
 import type { GroupNode } from './control/group_node.ts';
 import { DiskReporter } from './disk_reporter.ts';
 import { type ShardEntry, singleEntry } from './index.ts';
-import { shardsLostWithPower } from './lost_disk.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
 /** What node `a` logs and proposes when it starts on an empty disk and finds this entry in the shard table. */
@@ -44,11 +43,4 @@ test('an empty disk is always reported, but is a warning only if the table expec
   assert.deepEqual(await startFresh(joined), { command, warnings: [] });
   assert.deepEqual(await startFresh({ ...joined, inSync: ['b', 'a'] }), { command, warnings });
   assert.deepEqual(await startFresh({ ...joined, holders: ['b', 'a'] }), { command, warnings });
-});
-
-test('a move after the report of a power failure neither adds a gap nor hides one', () => {
-  const alone = { ...singleEntry('a', 1), holders: ['b'] };
-  const replaced = { ...singleEntry('b', 1), holders: ['a'] };
-  const replicated = { ...singleEntry('a', 1), inSync: ['a', 'b'] };
-  assert.deepEqual(shardsLostWithPower([replicated, alone, replaced], [alone, replaced, alone], 'a'), [1, 2]);
 });

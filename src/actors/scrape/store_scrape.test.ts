@@ -29,7 +29,8 @@ test('a batch delayed past the next scrape is stored out of order, but not one t
     const builder = new WriteBatchBuilder();
     builder.add(Labels.fromRecord({ __name__: 'scrape_series_added' }), 60_000, 2);
     const lateness: unknown[] = [];
-    const ingest = async (_: unknown, { isLate = false } = {}) => {
+    const ingest = async (_: unknown, origin?: { kind: string }) => {
+      const isLate = origin?.kind === 'lateScrape';
       lateness.push(isLate);
       return { outOfOrder: isLate ? 0 : 1, tooOld: 0, unavailable: 0 } as IngestOutcome;
     };

@@ -1,13 +1,6 @@
 /** The verification of each of this node's replicas, as it follows from the Raft log and from comparisons. Pure. */
-import type { ShardTable } from '../ring/shard_table.ts';
-import {
-  type Evidence,
-  tasksOf,
-  type Verification,
-  type VerificationTask,
-  verified,
-  verify,
-} from '../ring/verification.ts';
+import { type ShardTable, type ShardEntry } from '../ring/shard_table.ts';
+import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt } from '../ring/verification.ts';
 
 /** A place in the Raft log. */
 export interface LogPosition {
@@ -40,7 +33,7 @@ export class Verifications {
 
   unverifiedIn({ shards }: ShardTable): number[] {
     if (this.isDone) return [];
-    return [...shards.keys()].filter((shard) => !this.#hasCaughtUp || this.#of(shard).state !== 'verified');
+    return [...shards.keys()].filter((shard) => !this.#hasCaughtUp || isInDoubt(this.#of(shard)));
   }
 
   tasks(): (VerificationTask & { readonly shards: ShardSet })[] {
@@ -63,40 +56,30 @@ export class Verifications {
   ): void {
     if (this.isDone || (table === this.#table && emptied.length === 0)) return;
     const isUnknown = !this.#hasCaughtUp && (at.index > this.since.index || at.term > this.since.term);
-    if (isUnknown) this.#follow('formerTable');
+    if (isUnknown) this.learn({ type: 'formerTable' });
     this.#table = table;
     // Any replica may have been in sync in the tables that the snapshot skips.
     if (isUnknown && isSnapshot)
-      this.#update((_, entry) => ({
-        type: 'formerTable',
-        entry: { ...entry, inSync: [this.#self, ...entry.replicas] },
-      }));
+      this.#update((known, entry) => verify(known, this.#self, { ...entry, inSync: [this.#self, ...entry.replicas] }, { type: 'formerTable' }));
     for (const node of emptied) this.learn({ type: 'diskLost', node });
-    if (this.#hasCaughtUp) this.#follow('table');
+    if (this.#hasCaughtUp) this.learn({ type: 'table' });
   }
 
   /** No earlier process of this node has seen a later table. */
   caughtUp(): void {
     if (this.#hasCaughtUp) return;
     this.#hasCaughtUp = true;
-    this.#follow('formerTable');
-    this.#follow('table');
+    this.learn({ type: 'formerTable' });
+    this.learn({ type: 'table' });
   }
 
   learn(evidence: Evidence, { numbers, of }: ShardSet = { numbers: [0], of: 1 }): void {
     const concerned = new Set(numbers);
-    this.#update((shard) => (concerned.has(shard % of) ? evidence : undefined));
+    this.#update((known, entry, shard) => (concerned.has(shard % of) ? verify(known, this.#self, entry, evidence) : known));
   }
 
-  #follow(type: 'formerTable' | 'table'): void {
-    this.#update((_, entry) => ({ type, entry }));
-  }
-
-  #update(evidenceOf: (shard: number, entry: ShardTable['shards'][number]) => Evidence | undefined): void {
-    const states = (this.#table?.shards ?? []).map((entry, shard) => {
-      const evidence = evidenceOf(shard, entry);
-      return evidence === undefined ? this.#of(shard) : verify(this.#of(shard), this.#self, evidence);
-    });
+  #update(next: (known: Verification, entry: ShardEntry, shard: number) => Verification): void {
+    const states = (this.#table?.shards ?? []).map((entry, shard) => next(this.#of(shard), entry, shard));
     this.#states = states.every(({ state }) => state === 'verified') ? [] : states;
   }
 

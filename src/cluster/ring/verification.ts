@@ -5,8 +5,11 @@
 import type { ShardEntry } from './shard_table.ts';
 
 export interface Verification {
-  /** `behind`: another replica has more, which the table does not show yet. */
-  readonly state: 'unverified' | 'behind' | 'verified';
+  /**
+   * `behind`: another replica has more, which the table does not show yet. `catchingUp`: it is out of sync, but a join that
+   * was proposed for the former disk may still be committed.
+   */
+  readonly state: 'unverified' | 'behind' | 'catchingUp' | 'verified';
   /** The nodes that may have acknowledged samples which this replica lacks. */
   readonly peers: readonly string[];
   /** Those of them that have since lost their disk. */
@@ -18,10 +21,11 @@ export type Comparison = 'complete' | 'equal' | 'ahead';
 
 export type Evidence =
   /** `formerTable`: one under which the node may have run after the end of its Raft log, before this start. */
-  | { readonly type: 'formerTable' | 'table'; readonly entry: ShardEntry }
+  | { readonly type: 'formerTable' | 'table' }
   | { readonly type: 'compared'; readonly node: string; readonly result: Comparison }
   | { readonly type: 'diskLost' | 'gapRecorded'; readonly node: string }
-  | { readonly type: 'lossReported' | 'cleanStop' };
+  /** `synced`: the owner has completed a sync with this process. */
+  | { readonly type: 'lossReported' | 'cleanStop' | 'synced' };
 
 export type VerificationTask =
   | { readonly type: 'compare' | 'recordGap' | 'recordLastingGap'; readonly node: string }
@@ -29,17 +33,35 @@ export type VerificationTask =
 
 export const verified: Verification = { state: 'verified', peers: [], emptied: [] };
 
-export function verify(known: Verification, self: string, evidence: Evidence): Verification {
-  if (evidence.type === 'formerTable') return withFormerTable(known, self, evidence.entry);
-  if (known.state === 'verified') return known;
+const catchingUp: Verification = { ...verified, state: 'catchingUp' };
+
+/** Whether results from the replica need a warning. */
+export const isInDoubt = ({ state }: Verification): boolean => state === 'unverified' || state === 'behind';
+
+/** `entry` is that of the newest table. */
+export function verify(known: Verification, self: string, entry: ShardEntry, evidence: Evidence): Verification {
+  const { type } = evidence;
+  if (known.state === 'verified' && type !== 'formerTable') return known;
+  const next = withEvidence(known, self, entry, evidence);
+  const mayJoin = entry.replicas.includes(self) && !entry.inSync.includes(self);
+  return next.state === 'verified' && mayJoin && type !== 'synced' && type !== 'cleanStop' ? catchingUp : next;
+}
+
+function withEvidence(known: Verification, self: string, entry: ShardEntry, evidence: Evidence): Verification {
   switch (evidence.type) {
+    case 'formerTable':
+      return withFormerTable(known, self, entry);
     case 'table': {
-      const { inSync, holders: pendingHandoffs } = evidence.entry;
+      const { inSync, holders: pendingHandoffs } = entry;
       // Queries read one in-sync replica, and every node with a pending handoff.
-      if (inSync.includes(self)) return without(known, pendingHandoffs);
+      if (inSync.includes(self))
+        return without(isInDoubt(known) ? known : withFormerTable(known, self, entry), pendingHandoffs);
       return pendingHandoffs.includes(self) ? without(known, [...inSync, ...pendingHandoffs]) : verified;
     }
+    case 'synced':
+      return isInDoubt(known) ? known : verified;
     case 'compared':
+      if (!isInDoubt(known)) return known;
       if (known.state === 'behind' || evidence.result === 'ahead') return { ...known, state: 'behind' };
       return evidence.result === 'complete' ? verified : without(known, [evidence.node]);
     case 'diskLost':
@@ -49,7 +71,7 @@ export function verify(known: Verification, self: string, evidence: Evidence): V
     case 'gapRecorded':
       return without({ ...known, emptied: except(known.emptied, [evidence.node]) }, [evidence.node]);
     case 'lossReported':
-      return { ...known, state: 'unverified' };
+      return isInDoubt(known) ? { ...known, state: 'unverified' } : known;
     case 'cleanStop':
       return known.state === 'behind' ? known : verified;
   }

@@ -17,6 +17,8 @@ export interface InboundDeps {
   readonly clock: Clock;
   /** Called when this replica has samples that its owner may lack. */
   readonly onAhead: () => void;
+  /** Called when the last frame of a sync is stored. */
+  readonly onSynced: () => void;
 }
 
 /** Keeps a frame in its place in the stream. */
@@ -141,7 +143,7 @@ export class InboundStream {
     const [stamps, stamp] = [readStampVector(reader), frame.place?.stamp];
     if (frame.kind !== 'adopt' && source.missing(stamps) !== undefined) this.#deps.onAhead();
     else if (stamp !== undefined) target.checkpoint(lastSequence, stamp);
-    return target.merge(stamps);
+    return target.merge(stamps).then(this.#deps.onSynced);
   }
 }
 

@@ -109,6 +109,18 @@ test('an append waits for the in-sync replica, and for no other node', async () 
   assert.deepEqual(world.settled, ['one', 'two', 'three']);
 });
 
+test('the actor stores no write whose fence has become stale in its mailbox', async () => {
+  for (const owner of ['a', 'b']) {
+    const world = newOwner();
+    world.table({});
+    world.appendError = new Error('the store was reached');
+    const refused = assert.rejects(world.node.append(new WriteBatchBuilder().finish()), { code: 'not_owner' });
+    world.table({ owner, epoch: 2 });
+    await world.pass(100);
+    await refused;
+  }
+});
+
 test('a replica that does not respond is removed, and awaited until it cannot serve queries by an older table', async () => {
   const world = newOwner();
   world.table({});

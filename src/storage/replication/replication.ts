@@ -3,13 +3,14 @@
 import type { ShardTable } from '../../cluster/index.ts';
 import { Counter, Gauge, type Registry, type Timer } from '../../lib/base/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
-import type { ClusterView, HostedShards } from '../shards/index.ts';
+import { type ClusterView, type HostedShards, syncedCall } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
 import { isCaughtUp } from './machine/progress.ts';
 import { isInSync } from './machine/state.ts';
 import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
 import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
 import { shardProps } from './shard_actor.ts';
+import { callThread } from '../../lib/calls/index.ts';
 
 const tickMs = 250;
 
@@ -71,6 +72,11 @@ export class Replication {
       peer: (node: string) => this.#peer(node),
       sentRecords,
       onAhead: deps.onAhead,
+      onSynced: (shard: number) => {
+        // If this is lost, the replica is compared once it has joined.
+        if (view.state.unverified !== undefined)
+          callThread(deps.control, syncedCall, { shard, of: view.table.shards.length }).catch(() => undefined);
+      },
     };
     hosted.startActors((store) => {
       const actor = deps.system.spawn(shardProps(store, actorDeps), `shard-${store.shard}`);

@@ -82,6 +82,7 @@ export interface ShardActorDeps {
   readonly sentRecords: Counter;
   /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
+  readonly onSynced: (shard: number) => void;
 }
 
 class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
@@ -122,6 +123,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       clock: context.clock,
       passOn: (copy) => this.#passOnAhead(copy),
       barrier: () => this.#store.barrier(),
+      onSynced: () => this.#deps.onSynced(this.#store.shard),
       onAhead: () => this.#deps.onAhead(this.#store.shard),
     });
     running.set(this.#store.shard, this);

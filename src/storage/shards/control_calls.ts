@@ -44,6 +44,8 @@ export const changeInSyncCall: LocalCall<SyncChange, void> = localCall('changeIn
 export const mayMoveCall: LocalCall<{ bytes: number; copies: number }, void> = localCall('mayMove');
 /** Returns the version of a table that no longer relies on this node's data alone, where another replica exists. */
 export const dataLostCall: LocalCall<Shards, number> = localCall('dataLost', short);
+/** The owner has sent this replica of a shard, out of `of`, everything that it lacked. */
+export const syncedCall: LocalCall<{ shard: number; of: number }, void> = localCall('synced', short);
 export const commitGapCall: LocalCall<KnownGap, void> = localCall('commitGap', { deadlineMs: 15_000 });
 export const acceptGapCall: LocalCall<string, void> = localCall('acceptGap', short);
 export const writableCall: LocalCall<{ worker: number; isWritable: boolean }, void> = localCall('writable');

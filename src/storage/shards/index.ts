@@ -24,6 +24,7 @@ export {
   mayMoveCall,
   noteUnlistedCall,
   pingCall,
+  syncedCall,
   type SyncChange,
   writableCall,
 } from './control_calls.ts';

@@ -58,7 +58,7 @@ export interface ClusterState {
   readonly deletions?: DeletionList;
   /** No older than the table. */
   readonly bucket?: BucketState | undefined;
-  /** The shards of the table whose replicas on this node may lack acknowledged samples. */
+  /** The shards of the table whose replicas on this node may lack acknowledged samples. Absent once all are verified. */
   readonly unverified?: ReadonlySet<number> | undefined;
   /** The first comparison with the other replicas is under way, and worth waiting for. */
   readonly isComparing?: boolean;

@@ -7,6 +7,8 @@ interface Path {
   readonly before?: Path | undefined;
 }
 
+const tablesMax = 40;
+
 const namesOf = (path: Path | undefined): string[] => (path ? [...namesOf(path.before), path.name] : []);
 const idOf = ({ key }: World): string => hash('md5', key, 'base64');
 
@@ -23,6 +25,7 @@ export function explore(bounds: Bounds): { states: number; counterexample?: stri
     });
     const readers = world.silentLoss;
     if (readers !== undefined) return failure(`a result from ${readers} lacks samples without a warning`);
+    if (world.table.version > tablesMax) return failure('the table keeps changing');
     let isAtRest = true;
     for (const action of world.actions()) {
       const [name, , cost] = action;

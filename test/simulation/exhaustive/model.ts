@@ -9,21 +9,8 @@ import { ControlState } from '../../../src/cluster/control/control_state.ts';
 import { type ShardEntry, type ShardTable, shardsRelyingOn } from '../../../src/cluster/ring/shard_table.ts';
 import { readersOf } from '../../../src/cluster/ring/sync_set.ts';
 import { computeTable, type RingMember } from '../../../src/cluster/ring/table.ts';
-import {
-  type Evidence,
-  tasksOf,
-  type Verification,
-  type VerificationTask,
-  verified,
-  verify,
-} from '../../../src/cluster/ring/verification.ts';
-import {
-  createState,
-  type Event,
-  type Follower,
-  isAwaited,
-  type ReplicaState,
-} from '../../../src/storage/replication/machine/state.ts';
+import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt } from '../../../src/cluster/ring/verification.ts';
+import { createState, type Event, type Follower, isAwaited, type ReplicaState, type Write } from '../../../src/storage/replication/machine/state.ts';
 import { step } from '../../../src/storage/replication/machine/step.ts';
 import { comparisonOf } from '../../../src/storage/replication/sync/probe.ts';
 import { tableValidMs } from '../../../src/storage/shards/index.ts';
@@ -78,6 +65,31 @@ const placements = new Map<string, ShardTable>();
 const record = { bytes: new Uint8Array(), lastDeletion: 0 };
 const stampsOf = ({ disk }: Node) =>
   new Map([1, 2, 4, 8].flatMap((bit) => (disk.samples & bit ? [[bit, 1]] : [])));
+
+const numbers = { byText: new Map<string, number>(), byObject: new WeakMap<object, number>() };
+
+/** The same number for equal immutable values. */
+function numberOf(value: object): number {
+  const known = numbers.byObject.get(value);
+  if (known !== undefined) return known;
+  const text = JSON.stringify(value);
+  const number = numbers.byText.get(text) ?? numbers.byText.size;
+  numbers.byText.set(text, number);
+  numbers.byObject.set(value, number);
+  return number;
+}
+
+/** Followers share their writes. */
+function copyOf(followers: ReadonlyMap<string, Follower>): Map<string, Follower> {
+  const copies: Write[] = [];
+  const copy = (one: Follower): Follower => ({
+    ...one,
+    progress: { ...one.progress },
+    queue: [...one.queue],
+    writes: one.writes.map((write) => (copies[write.id] ??= { ...write })),
+  });
+  return new Map(Array.from(followers, ([node, one]) => [node, copy(one)]));
+}
 
 export class World {
   left: Bounds;
@@ -134,7 +146,7 @@ export class World {
   get key(): string {
     const oldest = Math.min(...this.nodes.map(({ disk, older }) => (older ?? disk).since));
     const nodes = this.nodes.map(({ machine, ...node }) => [
-      Object.values(node),
+      Object.values(node).map((value) => (typeof value === 'object' ? numberOf(value) : value)),
       machine?.cluster.table.version,
       Array.from(machine?.followers?.values() ?? [], (one) => [
         one.node,
@@ -145,11 +157,11 @@ export class World {
         one.leaving,
       ]),
     ]);
-    const proposals = this.proposals.map((one) => JSON.stringify(one)).sort();
+    const proposals = this.proposals.map(numberOf).sort();
     return JSON.stringify([
       Object.values(this.left),
       nodes,
-      this.tables.slice(oldest - 1),
+      this.tables.slice(oldest - 1).map(numberOf),
       proposals,
       this.gaps,
       this.acknowledged,
@@ -161,7 +173,7 @@ export class World {
     next.left = { ...this.left };
     next.nodes = this.nodes.map(({ machine, ...node }) => ({
       ...node,
-      machine: machine && { ...machine, followers: machine.followers && structuredClone(machine.followers) },
+      machine: machine && { ...machine, followers: machine.followers && copyOf(machine.followers) },
     }));
     if (cost !== undefined) next.left[cost]--;
     if (cost !== undefined && cost !== 'writes') next.left.faults--;
@@ -180,7 +192,7 @@ export class World {
       .find(({ readers, missing }) => {
         const nodes = readers.map((id) => this.node(id));
         const warns =
-          missing.length > 0 || nodes.some(({ verification }) => verification.state !== 'verified');
+          missing.length > 0 || nodes.some(({ verification }) => isInDoubt(verification));
         return !warns && nodes.reduce((lacked, { disk }) => lacked & ~disk.samples, this.acknowledged) !== 0;
       })?.readers;
   }
@@ -232,7 +244,7 @@ export class World {
     yield [`${id} takes a write`, (world) => world.write(id), 'writes'];
     for (const [to, follower] of machine.followers ?? []) {
       const tick = (isLate: boolean) => (world: World) =>
-        world.step(id, { type: 'tick', follower: world.follower(id, to), isLate, mayJoin: !isLate });
+        world.step(id, { type: 'tick', follower: world.follower(id, to), isLate, mayJoin: !isLate && world.isReachable(to) });
       if (isAwaited(machine, follower)) yield [`${id} finds ${to} late`, tick(true), 'timeouts'];
       if (!this.isReachable(id)) continue;
       if (!machine.entry.inSync.includes(to)) yield [`${id} reviews ${to}`, tick(false)];
@@ -249,7 +261,7 @@ export class World {
       const [up, down] = isReplaced ? (['leaving', 'lost'] as const) : (['present', 'expected'] as const);
       return { id, zone: '', standing: life === 'down' || isCutOff ? down : up };
     });
-    const key = JSON.stringify([this.table, members]);
+    const key = `${numberOf(this.table)} ${members.map(({ standing }) => standing)}`;
     const table = placements.get(key) ?? computeTable(this.table, members, 2);
     placements.set(key, table);
     if (table.version > this.table.version)
@@ -267,7 +279,7 @@ export class World {
     if (this.gaps.includes(id)) yield [`${id} ends its gap`, (world) => world.endGap(id)];
     if (
       this.entry.holders.includes(id) &&
-      verification.state === 'verified' &&
+      !isInDoubt(verification) &&
       this.entry.inSync.every((to) => this.isReachable(to))
     )
       yield [`${id} hands off`, (world) => world.handOff(id)];
@@ -301,6 +313,7 @@ export class World {
     const { name, stream } = follower.progress;
     if (name === 'syncing') this.step(id, { type: 'synced', follower, stream, sequence: 0 });
     this.store(to, this.node(id).disk.samples);
+    this.learn(to, { type: 'synced' });
     this.step(id, { type: 'stored', follower, stream, throughWrite: follower.lastWrite, throughSequence: 0 });
   }
 
@@ -325,7 +338,7 @@ export class World {
   catchUp(id: string): void {
     const node = this.node(id);
     for (const { shards } of this.tables.slice(node.disk.since - 1))
-      this.learn(id, { type: 'formerTable', entry: shards[0] as ShardEntry });
+      this.learn(id, { type: 'formerTable' }, shards[0]);
     if (node.hasLostPower) {
       // A lasting gap covers all earlier writes.
       if (shardsRelyingOn(this.table, id).length > 0) this.acknowledged = 0;
@@ -353,8 +366,8 @@ export class World {
     }
   }
 
-  learn(id: string, evidence: Evidence): void {
-    this.node(id).verification = verify(this.node(id).verification, id, evidence);
+  learn(id: string, evidence: Evidence, entry = this.entry): void {
+    this.node(id).verification = verify(this.node(id).verification, id, entry, evidence);
   }
 
   propose(command: ControlCommand): void {
@@ -402,9 +415,11 @@ export class World {
       if (left.lostTails === 0 || left.faults === 0) Object.assign(node, { older: undefined, alone: 0 });
       if (!this.hasQuorum || !this.isReachable(id)) continue;
       for (const { shards } of this.tables.slice((node.machine?.cluster.table ?? table).version - 1))
-        this.learn(id, { type: 'table', entry: shards[0] as ShardEntry });
-      const unverified = new Set(node.verification.state === 'verified' ? [] : [0]);
-      if (unverified.size === 0) node.disk = { ...node.disk, since: table.version };
+        this.learn(id, { type: 'table' }, shards[0]);
+      const unverified = new Set(isInDoubt(node.verification) ? [0] : []);
+      if (node.verification.state === 'verified' && node.disk.since < table.version) node.disk = { ...node.disk, since: table.version };
+      const { cluster } = node.machine ?? {};
+      if (cluster?.table === table && cluster.unverified?.size === unverified.size) continue;
       const inheritedEpoch = node.machine === undefined ? entry.epoch : undefined;
       node.machine ??= createState(0, id, 0);
       this.step(id, { type: 'cluster', cluster: { self: id, table, live: [], unverified }, inheritedEpoch });

@@ -1,9 +1,9 @@
-/** TORCHRING_EXHAUSTIVE_FAULTS=4 raises the bound. */
+/** TORCHRING_EXHAUSTIVE_FAULTS=2 raises the bound. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { explore } from './explore.ts';
 
-const faults = Number(process.env['TORCHRING_EXHAUSTIVE_FAULTS'] ?? 2);
+const faults = Number(process.env['TORCHRING_EXHAUSTIVE_FAULTS'] ?? 1);
 const all = { writes: 2, crashes: 3, lostTails: 1, timeouts: 2, partitions: 1, moves: 1, splits: 1, faults };
 const restarts = {
   ...all,

@@ -92,7 +92,7 @@ function scenario(
       assert.deepEqual(cluster.faults, []);
     };
     return cluster.world.runUntil(run()).catch((error: unknown) => {
-      throw new Error(`${error}\n${cluster.trace.slice(-50).join('\n')}`, { cause: error });
+      throw new Error(`${error}\n${cluster.trace.slice(-30).join('\n')}`, { cause: error });
     });
   });
 }
@@ -201,7 +201,7 @@ for (const ageMs of [0, 40 * minuteMs])
     async (scene) => {
       const { cluster, node } = scene;
       const oldestMs = scene.nowMs - ageMs;
-      await withPendingHandoff(scene, () => node.ingest(ledgerBatch(['backlog'], oldestMs)));
+      await withPendingHandoff(scene, () => node.ingest(ledgerBatch(instances.map((one) => `${one}-backlog`), oldestMs)));
       node.loseDisk();
       await node.start();
       await cluster.whole();
@@ -221,7 +221,7 @@ scenario(
     while (cluster.table.shards.some(({ owner }) => owner === node.id)) await cluster.pause(1);
     node.cutPower();
     await node.start();
-    await cluster.whole();
+    await cluster.pause(3_000);
     assert.match(await scene.read(), /power failure/);
   },
   { copies: 1 },

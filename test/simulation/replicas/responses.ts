@@ -103,7 +103,7 @@ export class Responses {
       const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
       const live = living.map(({ meta }) => meta.id);
       const unlisted = members.filter(({ meta }) => meta.hasUnlistedData).map(({ meta }) => meta.id);
-      asked.view.update({ self: id, table, live, unlisted, isFrozen });
+      asked.view.update({ self: id, table, live, unlisted, lacksQuorum: isFrozen });
       Object.assign(asked, { table, membersVersion, isFrozen });
     }
     return asked.view;
@@ -126,12 +126,12 @@ export class Responses {
   #tryBy(
     node: SimNode,
     view: ClusterView,
-    { tableVersion, whole, scattered, missing, isFrozen = false }: Assignment,
+    { tableVersion, whole, scattered, missing, lacksQuorum = false }: Assignment,
     silent: Set<string>,
   ): Reply | 'anew' | undefined {
     const counts = view.table.shards.map((): bigint[] => []);
     const joined = view.table.shards.map(() => 0n);
-    const isMissing = view.table.shards.map(() => isFrozen);
+    const isMissing = view.table.shards.map(() => lacksQuorum);
     const away = new Set<string>(silent);
     for (const { nodeId, shards } of missing) {
       away.add(nodeId);
