@@ -81,6 +81,6 @@ export {
 } from './ring/shard_table.ts';
 export { firstShardCount, shardsMax, splitCount, storedShard, unknownSplit } from './ring/split.ts';
 export { readersOf } from './ring/sync_set.ts';
-export type { Comparison, Evidence, VerificationTask } from './ring/verification.ts';
+export { type Comparison, type Evidence, type VerificationTask, withNewEpochs } from './ring/verification.ts';
 export { startCluster } from './start_cluster.ts';
 export { VoteProposer } from './vote_proposer.ts';

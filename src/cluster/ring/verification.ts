@@ -2,7 +2,7 @@
  * Whether a replica has what the shard table credits it with. After a start it may not: its disk may be an older copy.
  * Pure, and without a clock, since only evidence ends the doubt. docs/design/replication.md has the rules.
  */
-import type { ShardEntry } from './shard_table.ts';
+import { type ShardEntry, type ShardTable } from './shard_table.ts';
 
 export interface Verification {
   /**
@@ -14,6 +14,8 @@ export interface Verification {
   readonly peers: readonly string[];
   /** Those of them that have since lost their disk. */
   readonly emptied: readonly string[];
+  /** A handoff up to this epoch may have gone to the former disk. */
+  readonly epoch: number;
 }
 
 /** `complete`: the other replica has nothing more, and is itself verified. `equal`: it has nothing more. */
@@ -29,11 +31,9 @@ export type Evidence =
 
 export type VerificationTask =
   | { readonly type: 'compare' | 'recordGap' | 'recordLastingGap'; readonly node: string }
-  | { readonly type: 'reportLoss'; readonly node: '' };
+  | { readonly type: 'reportLoss' | 'repeatHandoffs'; readonly node: '' };
 
-export const verified: Verification = { state: 'verified', peers: [], emptied: [] };
-
-const catchingUp: Verification = { ...verified, state: 'catchingUp' };
+export const verified: Verification = { state: 'verified', peers: [], emptied: [], epoch: 0 };
 
 /** Whether results from the replica need a warning. */
 export const isInDoubt = ({ state }: Verification): boolean => state === 'unverified' || state === 'behind';
@@ -44,7 +44,7 @@ export function verify(known: Verification, self: string, entry: ShardEntry, evi
   if (known.state === 'verified' && type !== 'formerTable') return known;
   const next = withEvidence(known, self, entry, evidence);
   const mayJoin = entry.replicas.includes(self) && !entry.inSync.includes(self);
-  return next.state === 'verified' && mayJoin && type !== 'synced' && type !== 'cleanStop' ? catchingUp : next;
+  return next.state === 'verified' && mayJoin && type !== 'synced' && type !== 'cleanStop' ? { ...next, state: 'catchingUp', epoch: type === 'formerTable' ? entry.epoch : known.epoch } : next;
 }
 
 function withEvidence(known: Verification, self: string, entry: ShardEntry, evidence: Evidence): Verification {
@@ -54,8 +54,10 @@ function withEvidence(known: Verification, self: string, entry: ShardEntry, evid
     case 'table': {
       const { inSync, holders: pendingHandoffs } = entry;
       // Queries read one in-sync replica, and every node with a pending handoff.
-      if (inSync.includes(self))
-        return without(isInDoubt(known) ? known : withFormerTable(known, self, entry), pendingHandoffs);
+      if (inSync.includes(self)) {
+        const doubt = isInDoubt(known) ? known : { ...withFormerTable(known, self, entry), epoch: known.epoch };
+        return without(doubt, entry.epoch > doubt.epoch ? pendingHandoffs : []);
+      }
       return pendingHandoffs.includes(self) ? without(known, [...inSync, ...pendingHandoffs]) : verified;
     }
     case 'synced':
@@ -78,11 +80,21 @@ function withEvidence(known: Verification, self: string, entry: ShardEntry, evid
 }
 
 /** What the node has to do for more evidence. */
-export function tasksOf({ state, peers, emptied }: Verification, { inSync }: ShardEntry): VerificationTask[] {
+export function tasksOf({ state, peers, emptied }: Verification, { inSync, holders: pendingHandoffs }: ShardEntry): VerificationTask[] {
   if (state === 'behind') return [{ type: 'reportLoss', node: '' }];
   const comparable = except(peers, emptied).filter((node) => inSync.includes(node));
   if (comparable.length > 0) return comparable.map((node) => ({ type: 'compare', node }));
+  if (except(peers, emptied).some((node) => pendingHandoffs.includes(node))) return [{ type: 'repeatHandoffs', node: '' }];
   return peers.map((node) => ({ type: emptied.includes(node) ? 'recordLastingGap' : 'recordGap', node }));
+}
+
+/** The next table, in which a new epoch voids the handoffs of these shards that are still to be committed. */
+export function withNewEpochs({ version, shards }: ShardTable, numbers: readonly number[]): ShardTable {
+  const raised = new Set(numbers);
+  return {
+    version: version + 1,
+    shards: shards.map((entry, shard) => (raised.has(shard) ? { ...entry, epoch: entry.epoch + 1 } : entry)),
+  };
 }
 
 function withFormerTable(known: Verification, self: string, entry: ShardEntry): Verification {
@@ -91,7 +103,7 @@ function withFormerTable(known: Verification, self: string, entry: ShardEntry): 
   const peers = except([...new Set([...known.peers, ...inSync, ...pendingHandoffs])], [self]);
   return peers.length === 0
     ? verified
-    : { state: 'unverified', peers, emptied: except(known.emptied, inSync) };
+    : { state: 'unverified', peers, emptied: except(known.emptied, inSync), epoch: entry.epoch };
 }
 
 /** The data of these nodes is accounted for. A new disk says nothing about the former one. */

@@ -1,15 +1,6 @@
 /** Gathers the evidence that this node's replicas are complete after a start. src/cluster/ring/verification.ts judges it. */
 import type { LocalWorkers } from '../../actors/index.ts';
-import {
-  type ClusterParts,
-  changeGaps,
-  type Evidence,
-  isLiving,
-  type ShardSet,
-  type ShardTable,
-  splitCount,
-  type VerificationTask,
-} from '../../cluster/index.ts';
+import { type ClusterParts, changeGaps, type Evidence, isLiving, type ShardSet, type ShardTable, splitCount, type VerificationTask, withNewEpochs } from '../../cluster/index.ts';
 import { type Clock, delay, errorText, type Logger, type Problem, pause } from '../../lib/base/index.ts';
 import { withGap } from '../../lib/model/index.ts';
 import { compareStampsCall } from '../../storage/replication/index.ts';
@@ -72,7 +63,7 @@ export class ReplicaVerifier {
     const [{ verification }, { signal }] = [cluster, this.#stopped];
     const graceEndMs = clock.monotonicMs() + graceMs;
     const isQuick = ({ type, node }: Task): boolean =>
-      type === 'reportLoss' || (type === 'compare' && isLiving(cluster.members.get(node)?.state ?? 'dead'));
+      node === '' || (type === 'compare' && isLiving(cluster.members.get(node)?.state ?? 'dead'));
     while (!verification.replicas.isDone && !signal.aborted) {
       if (
         this.#isInGrace &&
@@ -119,7 +110,9 @@ export class ReplicaVerifier {
         'Other replicas have samples that this node lacks; leaving their in-sync sets',
       );
       this.#learn({ type: 'lossReported' }, shards);
-    } else await this.#recordGap(task, table);
+    } else if (type === 'repeatHandoffs')
+ await cluster.raft.propose({ kind: 'setTable', table: withNewEpochs(table, shards.numbers), members: [] });
+    else await this.#recordGap(task, table);
   }
 
   async #recordGap({ type, node, shards }: Task, table: ShardTable): Promise<void> {

@@ -357,7 +357,15 @@ test('records stored for an owner without a quorum are handed off, whatever was 
     });
     world.handOver.check();
   };
+  const reportsItsStart = async (): Promise<void> => {
+    await world.scheduler.runFor(0);
+    const [found] = world.control.takeAll();
+    assert.ok(isCall(foundDataCall, found));
+    assert.deepEqual(found.request, { shards: [], splits: 0, fromMs: 0 });
+    found.replyTo.ok(undefined);
+  };
   table(['a'], 7);
+  await reportsItsStart();
   await world.scheduler.runFor(0);
   const [report] = world.control.takeAll();
   assert.ok(isCall(handedOverCall, report));
@@ -368,6 +376,7 @@ test('records stored for an owner without a quorum are handed off, whatever was 
     'it is being reported',
   );
   report.replyTo.ok(undefined);
+  await reportsItsStart();
   assert.equal(await world.reports(), 1);
   assert.equal(world.written.at(-1), '4@3');
   table([], 8);

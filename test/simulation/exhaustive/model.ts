@@ -9,7 +9,7 @@ import { ControlState } from '../../../src/cluster/control/control_state.ts';
 import { type ShardEntry, type ShardTable, shardsRelyingOn } from '../../../src/cluster/ring/shard_table.ts';
 import { readersOf } from '../../../src/cluster/ring/sync_set.ts';
 import { computeTable, type RingMember } from '../../../src/cluster/ring/table.ts';
-import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt } from '../../../src/cluster/ring/verification.ts';
+import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt, withNewEpochs } from '../../../src/cluster/ring/verification.ts';
 import { createState, type Event, type Follower, isAwaited, type ReplicaState, type Write } from '../../../src/storage/replication/machine/state.ts';
 import { step } from '../../../src/storage/replication/machine/step.ts';
 import { comparisonOf } from '../../../src/storage/replication/sync/probe.ts';
@@ -351,7 +351,8 @@ export class World {
     if (type === 'reportLoss') {
       this.commit({ kind: 'shardsDamaged', nodeId: id, shards: [0] });
       this.learn(id, { type: 'lossReported' });
-    } else if (this.left.trustsOnTimeout && !this.isReachable(other)) this.node(id).verification = verified;
+    } else if (type === 'repeatHandoffs') this.commit({ kind: 'setTable', table: withNewEpochs(this.table, [0]), members: [] });
+ else if (this.left.trustsOnTimeout && !this.isReachable(other)) this.node(id).verification = verified;
     else if (type !== 'compare') {
       this.gaps = [...new Set([...this.gaps, other])].sort();
       this.learn(id, { type: 'gapRecorded', node: other });
@@ -378,6 +379,9 @@ export class World {
   /** After a split, the model follows the new half. */
   commit(command: ControlCommand): void {
     this.proposals = this.proposals.filter((one) => one !== command);
+    // Time passes, so that a join without effect is proposed again.
+    const follower = command.kind === 'changeInSync' ? this.follower(this.entry.owner, command.nodeId) : undefined;
+    if (follower?.joining !== undefined) follower.joining = { ...follower.joining, atMs: -Infinity };
     control.table = this.table;
     control.apply(command);
     const { version, shards } = control.table;
@@ -409,6 +413,11 @@ export class World {
 
   /** The nodes that reach a leader apply its log. */
   settle(): void {
+    // Delaying the proposals of a former epoch any further only multiplies the states.
+    for (const command of this.proposals) {
+      const epoch = command.kind === 'changeInSync' ? command.epochs[0] : 'epoch' in command && command.epoch;
+      if (epoch !== this.entry.epoch) this.commit(command);
+    }
     const { table, entry, left } = this;
     for (const node of this.nodes) {
       const { id } = node;

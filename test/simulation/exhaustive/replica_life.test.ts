@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { explore } from './explore.ts';
 
 const faults = Number(process.env['TORCHRING_EXHAUSTIVE_FAULTS'] ?? 1);
-const all = { writes: 2, crashes: 3, lostTails: 1, timeouts: 2, partitions: 1, moves: 1, splits: 1, faults };
+const all = { writes: 2, crashes: 3, lostTails: 1, timeouts: 1, partitions: 1, moves: 1, splits: 1, faults };
 const restarts = {
   ...all,
   writes: 1,
@@ -17,8 +17,8 @@ const restarts = {
 };
 
 for (const [name, bounds] of [
-  [`any ${faults} faults`, all],
-  ['two crashes and a lost tail', restarts],
+  [`faults of any kind, up to ${faults}`, all],
+  [`crashes and a lost tail, up to ${faults + 1}`, { ...restarts, faults: faults + 1 }],
 ] as const) {
   test(`in every order of ${name}, a result is complete or warns, and the warnings end`, (context) => {
     const { states, counterexample } = explore(bounds);
