@@ -1,6 +1,14 @@
 /** The verification of each of this node's replicas, as it follows from the Raft log and from comparisons. Pure. */
-import { type ShardTable, type ShardEntry } from '../ring/shard_table.ts';
-import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt } from '../ring/verification.ts';
+import { type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
+import {
+  type Evidence,
+  isInDoubt,
+  tasksOf,
+  type Verification,
+  type VerificationTask,
+  verified,
+  verify,
+} from '../ring/verification.ts';
 
 /** A place in the Raft log. */
 export interface LogPosition {
@@ -60,7 +68,14 @@ export class Verifications {
     this.#table = table;
     // Any replica may have been in sync in the tables that the snapshot skips.
     if (isUnknown && isSnapshot)
-      this.#update((known, entry) => verify(known, this.#self, { ...entry, inSync: [this.#self, ...entry.replicas] }, { type: 'formerTable' }));
+      this.#update((known, entry) =>
+        verify(
+          known,
+          this.#self,
+          { ...entry, inSync: [this.#self, ...entry.replicas] },
+          { type: 'formerTable' },
+        ),
+      );
     for (const node of emptied) this.learn({ type: 'diskLost', node });
     if (this.#hasCaughtUp) this.learn({ type: 'table' });
   }
@@ -75,7 +90,9 @@ export class Verifications {
 
   learn(evidence: Evidence, { numbers, of }: ShardSet = { numbers: [0], of: 1 }): void {
     const concerned = new Set(numbers);
-    this.#update((known, entry, shard) => (concerned.has(shard % of) ? verify(known, this.#self, entry, evidence) : known));
+    this.#update((known, entry, shard) =>
+      concerned.has(shard % of) ? verify(known, this.#self, entry, evidence) : known,
+    );
   }
 
   #update(next: (known: Verification, entry: ShardEntry, shard: number) => Verification): void {

@@ -39,15 +39,27 @@ export const verified: Verification = { state: 'verified', peers: [], emptied: [
 export const isInDoubt = ({ state }: Verification): boolean => state === 'unverified' || state === 'behind';
 
 /** `entry` is that of the newest table. */
-export function verify(known: Verification, self: string, entry: ShardEntry, evidence: Evidence): Verification {
+export function verify(
+  known: Verification,
+  self: string,
+  entry: ShardEntry,
+  evidence: Evidence,
+): Verification {
   const { type } = evidence;
   if (known.state === 'verified' && type !== 'formerTable') return known;
   const next = withEvidence(known, self, entry, evidence);
   const mayJoin = entry.replicas.includes(self) && !entry.inSync.includes(self);
-  return next.state === 'verified' && mayJoin && type !== 'synced' && type !== 'cleanStop' ? { ...next, state: 'catchingUp', epoch: type === 'formerTable' ? entry.epoch : known.epoch } : next;
+  return next.state === 'verified' && mayJoin && type !== 'synced' && type !== 'cleanStop'
+    ? { ...next, state: 'catchingUp', epoch: type === 'formerTable' ? entry.epoch : known.epoch }
+    : next;
 }
 
-function withEvidence(known: Verification, self: string, entry: ShardEntry, evidence: Evidence): Verification {
+function withEvidence(
+  known: Verification,
+  self: string,
+  entry: ShardEntry,
+  evidence: Evidence,
+): Verification {
   switch (evidence.type) {
     case 'formerTable':
       return withFormerTable(known, self, entry);
@@ -55,7 +67,9 @@ function withEvidence(known: Verification, self: string, entry: ShardEntry, evid
       const { inSync, holders: pendingHandoffs } = entry;
       // Queries read one in-sync replica, and every node with a pending handoff.
       if (inSync.includes(self)) {
-        const doubt = isInDoubt(known) ? known : { ...withFormerTable(known, self, entry), epoch: known.epoch };
+        const doubt = isInDoubt(known)
+          ? known
+          : { ...withFormerTable(known, self, entry), epoch: known.epoch };
         return without(doubt, entry.epoch > doubt.epoch ? pendingHandoffs : []);
       }
       return pendingHandoffs.includes(self) ? without(known, [...inSync, ...pendingHandoffs]) : verified;
@@ -80,11 +94,15 @@ function withEvidence(known: Verification, self: string, entry: ShardEntry, evid
 }
 
 /** What the node has to do for more evidence. */
-export function tasksOf({ state, peers, emptied }: Verification, { inSync, holders: pendingHandoffs }: ShardEntry): VerificationTask[] {
+export function tasksOf(
+  { state, peers, emptied }: Verification,
+  { inSync, holders: pendingHandoffs }: ShardEntry,
+): VerificationTask[] {
   if (state === 'behind') return [{ type: 'reportLoss', node: '' }];
   const comparable = except(peers, emptied).filter((node) => inSync.includes(node));
   if (comparable.length > 0) return comparable.map((node) => ({ type: 'compare', node }));
-  if (except(peers, emptied).some((node) => pendingHandoffs.includes(node))) return [{ type: 'repeatHandoffs', node: '' }];
+  if (except(peers, emptied).some((node) => pendingHandoffs.includes(node)))
+    return [{ type: 'repeatHandoffs', node: '' }];
   return peers.map((node) => ({ type: emptied.includes(node) ? 'recordLastingGap' : 'recordGap', node }));
 }
 

@@ -11,8 +11,8 @@ import {
   mayMoveCall,
   noteUnlistedCall,
   pingCall,
-  syncedCall,
   storeCycle,
+  syncedCall,
 } from '../../storage/shards/index.ts';
 import type { ClusterContext } from '../wiring/context.ts';
 
@@ -29,7 +29,9 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
     cluster.peers.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
   );
   calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
-  calls.handle(syncedCall, ({ shard, of }) => cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }));
+  calls.handle(syncedCall, ({ shard, of }) =>
+    cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }),
+  );
   calls.handle(mayMoveCall, ({ bytes, copies }) => moves.take(bytes, copies));
   calls.handle(foundDataCall, ({ fromMs, ...found }) => cluster.shards.reportData(found, fromMs));
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {

@@ -1,6 +1,16 @@
 /** Gathers the evidence that this node's replicas are complete after a start. src/cluster/ring/verification.ts judges it. */
 import type { LocalWorkers } from '../../actors/index.ts';
-import { type ClusterParts, changeGaps, type Evidence, isLiving, type ShardSet, type ShardTable, splitCount, type VerificationTask, withNewEpochs } from '../../cluster/index.ts';
+import {
+  type ClusterParts,
+  changeGaps,
+  type Evidence,
+  isLiving,
+  type ShardSet,
+  type ShardTable,
+  splitCount,
+  type VerificationTask,
+  withNewEpochs,
+} from '../../cluster/index.ts';
 import { type Clock, delay, errorText, type Logger, type Problem, pause } from '../../lib/base/index.ts';
 import { withGap } from '../../lib/model/index.ts';
 import { compareStampsCall } from '../../storage/replication/index.ts';
@@ -111,7 +121,11 @@ export class ReplicaVerifier {
       );
       this.#learn({ type: 'lossReported' }, shards);
     } else if (type === 'repeatHandoffs')
- await cluster.raft.propose({ kind: 'setTable', table: withNewEpochs(table, shards.numbers), members: [] });
+      await cluster.raft.propose({
+        kind: 'setTable',
+        table: withNewEpochs(table, shards.numbers),
+        members: [],
+      });
     else await this.#recordGap(task, table);
   }
 

@@ -114,7 +114,9 @@ test('the actor stores no write whose fence has become stale in its mailbox', as
     const world = newOwner();
     world.table({});
     world.appendError = new Error('the store was reached');
-    const refused = assert.rejects(world.node.append(new WriteBatchBuilder().finish()), { code: 'not_owner' });
+    const refused = assert.rejects(world.node.append(new WriteBatchBuilder().finish()), {
+      code: 'not_owner',
+    });
     world.table({ owner, epoch: 2 });
     await world.pass(100);
     await refused;

@@ -2,6 +2,7 @@
 
 import type { ShardTable } from '../../cluster/index.ts';
 import { Counter, Gauge, type Registry, type Timer } from '../../lib/base/index.ts';
+import { callThread } from '../../lib/calls/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import { type ClusterView, type HostedShards, syncedCall } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
@@ -10,7 +11,6 @@ import { isInSync } from './machine/state.ts';
 import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
 import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
 import { shardProps } from './shard_actor.ts';
-import { callThread } from '../../lib/calls/index.ts';
 
 const tickMs = 250;
 
@@ -75,7 +75,9 @@ export class Replication {
       onSynced: (shard: number) => {
         // If this is lost, the replica is compared once it has joined.
         if (view.state.unverified !== undefined)
-          callThread(deps.control, syncedCall, { shard, of: view.table.shards.length }).catch(() => undefined);
+          callThread(deps.control, syncedCall, { shard, of: view.table.shards.length }).catch(
+            () => undefined,
+          );
       },
     };
     hosted.startActors((store) => {

@@ -24,8 +24,8 @@ export {
   mayMoveCall,
   noteUnlistedCall,
   pingCall,
-  syncedCall,
   type SyncChange,
+  syncedCall,
   writableCall,
 } from './control_calls.ts';
 export { DeletionFence } from './deletion_fence.ts';

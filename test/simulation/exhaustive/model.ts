@@ -9,8 +9,24 @@ import { ControlState } from '../../../src/cluster/control/control_state.ts';
 import { type ShardEntry, type ShardTable, shardsRelyingOn } from '../../../src/cluster/ring/shard_table.ts';
 import { readersOf } from '../../../src/cluster/ring/sync_set.ts';
 import { computeTable, type RingMember } from '../../../src/cluster/ring/table.ts';
-import { type Evidence, tasksOf, type Verification, type VerificationTask, verified, verify, isInDoubt, withNewEpochs } from '../../../src/cluster/ring/verification.ts';
-import { createState, type Event, type Follower, isAwaited, type ReplicaState, type Write } from '../../../src/storage/replication/machine/state.ts';
+import {
+  type Evidence,
+  isInDoubt,
+  tasksOf,
+  type Verification,
+  type VerificationTask,
+  verified,
+  verify,
+  withNewEpochs,
+} from '../../../src/cluster/ring/verification.ts';
+import {
+  createState,
+  type Event,
+  type Follower,
+  isAwaited,
+  type ReplicaState,
+  type Write,
+} from '../../../src/storage/replication/machine/state.ts';
 import { step } from '../../../src/storage/replication/machine/step.ts';
 import { comparisonOf } from '../../../src/storage/replication/sync/probe.ts';
 import { tableValidMs } from '../../../src/storage/shards/index.ts';
@@ -191,8 +207,7 @@ export class World {
       .map((preferred) => readersOf(this.entry, (id) => this.isReachable(id), preferred))
       .find(({ readers, missing }) => {
         const nodes = readers.map((id) => this.node(id));
-        const warns =
-          missing.length > 0 || nodes.some(({ verification }) => isInDoubt(verification));
+        const warns = missing.length > 0 || nodes.some(({ verification }) => isInDoubt(verification));
         return !warns && nodes.reduce((lacked, { disk }) => lacked & ~disk.samples, this.acknowledged) !== 0;
       })?.readers;
   }
@@ -244,7 +259,12 @@ export class World {
     yield [`${id} takes a write`, (world) => world.write(id), 'writes'];
     for (const [to, follower] of machine.followers ?? []) {
       const tick = (isLate: boolean) => (world: World) =>
-        world.step(id, { type: 'tick', follower: world.follower(id, to), isLate, mayJoin: !isLate && world.isReachable(to) });
+        world.step(id, {
+          type: 'tick',
+          follower: world.follower(id, to),
+          isLate,
+          mayJoin: !isLate && world.isReachable(to),
+        });
       if (isAwaited(machine, follower)) yield [`${id} finds ${to} late`, tick(true), 'timeouts'];
       if (!this.isReachable(id)) continue;
       if (!machine.entry.inSync.includes(to)) yield [`${id} reviews ${to}`, tick(false)];
@@ -351,8 +371,9 @@ export class World {
     if (type === 'reportLoss') {
       this.commit({ kind: 'shardsDamaged', nodeId: id, shards: [0] });
       this.learn(id, { type: 'lossReported' });
-    } else if (type === 'repeatHandoffs') this.commit({ kind: 'setTable', table: withNewEpochs(this.table, [0]), members: [] });
- else if (this.left.trustsOnTimeout && !this.isReachable(other)) this.node(id).verification = verified;
+    } else if (type === 'repeatHandoffs')
+      this.commit({ kind: 'setTable', table: withNewEpochs(this.table, [0]), members: [] });
+    else if (this.left.trustsOnTimeout && !this.isReachable(other)) this.node(id).verification = verified;
     else if (type !== 'compare') {
       this.gaps = [...new Set([...this.gaps, other])].sort();
       this.learn(id, { type: 'gapRecorded', node: other });
@@ -380,7 +401,8 @@ export class World {
   commit(command: ControlCommand): void {
     this.proposals = this.proposals.filter((one) => one !== command);
     // Time passes, so that a join without effect is proposed again.
-    const follower = command.kind === 'changeInSync' ? this.follower(this.entry.owner, command.nodeId) : undefined;
+    const follower =
+      command.kind === 'changeInSync' ? this.follower(this.entry.owner, command.nodeId) : undefined;
     if (follower?.joining !== undefined) follower.joining = { ...follower.joining, atMs: -Infinity };
     control.table = this.table;
     control.apply(command);
@@ -426,7 +448,8 @@ export class World {
       for (const { shards } of this.tables.slice((node.machine?.cluster.table ?? table).version - 1))
         this.learn(id, { type: 'table' }, shards[0]);
       const unverified = new Set(isInDoubt(node.verification) ? [0] : []);
-      if (node.verification.state === 'verified' && node.disk.since < table.version) node.disk = { ...node.disk, since: table.version };
+      if (node.verification.state === 'verified' && node.disk.since < table.version)
+        node.disk = { ...node.disk, since: table.version };
       const { cluster } = node.machine ?? {};
       if (cluster?.table === table && cluster.unverified?.size === unverified.size) continue;
       const inheritedEpoch = node.machine === undefined ? entry.epoch : undefined;

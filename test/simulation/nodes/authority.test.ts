@@ -201,7 +201,14 @@ for (const ageMs of [0, 40 * minuteMs])
     async (scene) => {
       const { cluster, node } = scene;
       const oldestMs = scene.nowMs - ageMs;
-      await withPendingHandoff(scene, () => node.ingest(ledgerBatch(instances.map((one) => `${one}-backlog`), oldestMs)));
+      await withPendingHandoff(scene, () =>
+        node.ingest(
+          ledgerBatch(
+            instances.map((one) => `${one}-backlog`),
+            oldestMs,
+          ),
+        ),
+      );
       node.loseDisk();
       await node.start();
       await cluster.whole();

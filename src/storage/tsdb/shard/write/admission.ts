@@ -19,6 +19,7 @@ import { type ExemplarRing, ExemplarVerdict } from '../../memory/exemplar_ring.t
 import type { HeadStore } from '../../memory/head_store.ts';
 import { Verdict } from '../../memory/verdict.ts';
 import type { NewSeries, RecordExemplar, SampleParts } from '../../wal/record.ts';
+import { appendable, type Bounds, type TimeRules } from './appendable.ts';
 import { assertConsistent } from './batch_checks.ts';
 import { admitsMetadata } from './metadata_limit.ts';
 import { setMetadata } from './observer.ts';
@@ -32,12 +33,8 @@ export const futureToleranceMs: number = 10 * 60 * 1000;
 /** In-order samples may be this much older than the shard's newest: half a block, as in Prometheus. */
 export const lagMaxMs = 3_600_000;
 
-export interface AdmitRules {
+export interface AdmitRules extends TimeRules {
   readonly epoch: number;
-  /** Past retention: samples older than this are refused. */
-  readonly floorMs: number;
-  /** Samples newer than this are refused. */
-  readonly ceilingMs: number;
   /** Ages are counted from no later than this, even if the shard has newer samples. */
   readonly presentMs: number;
   /** See AppendOptions. */
@@ -46,10 +43,6 @@ export interface AdmitRules {
   readonly mayBeLiveElsewhere?: ((labels: Labels, timeMs: number) => boolean) | undefined;
   /** See AppendOptions. */
   readonly isReplica: boolean;
-  /** How much older than the shard's newest a sample may be that comes after newer ones of its series; 0: none may. */
-  readonly outOfOrderWindowMs: number;
-  /** Already accepted by another node: merged at any age, never out of order. */
-  readonly merge: boolean;
   /** Whether the limits on new series apply. */
   readonly checksNewSeries: boolean;
   /** See AppendOptions. */
@@ -70,15 +63,6 @@ export interface Admitted {
   readonly parts: SampleParts | undefined;
   /** Time of the newest sample in `parts`. */
   readonly newestMs: number;
-}
-
-interface Bounds {
-  /** The oldest sample that is appended in order. */
-  readonly minValidMs: number;
-  /** The oldest sample in the out-of-order window. */
-  readonly lateMs: number;
-  /** Samples from here to `minValidMs` would be in order if the head had not been flushed early, so they are accepted. */
-  readonly flushedEarlyMs: number;
 }
 
 const unbounded: Bounds = {
@@ -181,8 +165,8 @@ export class Admission {
       if (i === count) break;
       let verdict =
         rules.checksNewSeries && isStartZero(batch.timestamps[i] as number, batch.startTimes?.[i])
-          ? this.#judgeStartZero(place, batch, refs, i, rules, bounds)
-          : this.#judge(place, batch, refs, i, rules, bounds);
+          ? this.#admitStartZero(place, batch, refs, i, rules, bounds)
+          : this.#admitSample(place, batch, refs, i, rules, bounds);
       if (verdict === SampleVerdict.ok) {
         this.#keep(place, batch, refs, i);
         outcome.appended++;
@@ -306,7 +290,7 @@ export class Admission {
     if (to > from) this.#newestMs = Math.max(this.#newestMs, timestamps[to - 1] as number);
   }
 
-  #judge(
+  #admitSample(
     place: AdmitPlace,
     batch: WriteBatch,
     refs: Int32Array,
@@ -315,27 +299,14 @@ export class Admission {
     bounds: Bounds,
   ): SampleVerdict {
     const timeMs = batch.timestamps[i] as number;
-    if (timeMs < rules.floorMs) return SampleVerdict.tooOld;
-    if (timeMs > rules.ceilingMs) return SampleVerdict.tooFarInFuture;
-    // See delta_totals.ts.
-    if (batch.startTimes?.[i] === deltaStartTime) return SampleVerdict.outOfOrder;
-    const { merge, checksNewSeries, outOfOrderWindowMs } = rules;
-    const isCurrent = timeMs >= bounds.minValidMs;
-    const mayBeOutOfOrder = merge || (outOfOrderWindowMs > 0 && timeMs >= bounds.lateMs);
-    if (!isCurrent && !mayBeOutOfOrder && timeMs < bounds.flushedEarlyMs) return SampleVerdict.tooOld;
-    const series = batch.refs[i] as number;
-    let ref = refs[series] as number;
-    if (ref < 0 || !this.#head.isOf(ref, place.shard)) {
-      const labels = batch.series.at(series) as Labels;
-      ref = checksNewSeries ? this.#head.find(place.shard, labels) : -1;
-      const verdict =
-        ref < 0 && checksNewSeries ? this.#judgeNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
-      if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(place.shard, labels);
-      refs[series] = ref;
-      if (ref < 0) return verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
-    }
+    const order = appendable(timeMs, batch.startTimes?.[i], rules, bounds);
+    if (typeof order === 'number') return order;
+    const refusal = this.#admitSeries(place, batch, refs, i, rules);
+    if (refusal !== SampleVerdict.ok) return refusal;
+    const ref = refs[batch.refs[i] as number] as number;
+    const { merge, outOfOrderWindowMs } = rules;
     const { histograms } = batch;
-    if (isCurrent) {
+    if (order !== 'outOfOrder') {
       const verdict =
         histograms?.has(i) === true
           ? this.#head.appendHistogram(ref, batch.timestamps, histograms, i)
@@ -344,7 +315,7 @@ export class Admission {
       const isOutOfOrder = merge
         ? verdict !== Verdict.ok
         : verdict === Verdict.outOfOrder || verdict === Verdict.belowFloor;
-      if (!isOutOfOrder || !(mayBeOutOfOrder || this.#mayHaveDropped(batch, ref, i, rules))) {
+      if (!isOutOfOrder || !(order === 'anyOrder' || this.#mayHaveDropped(batch, ref, i, rules))) {
         return isOutOfOrder && outOfOrderWindowMs > 0
           ? SampleVerdict.tooOld
           : (verdictOf[verdict] as SampleVerdict);
@@ -363,7 +334,7 @@ export class Admission {
   }
 
   /** Senders repeat a start time, so a zero that is not in order is no error. Behind newer samples it would be a false reset. */
-  #judgeStartZero(
+  #admitStartZero(
     place: AdmitPlace,
     batch: WriteBatch,
     refs: Int32Array,
@@ -374,11 +345,31 @@ export class Admission {
     const strict = rules.merge ? { ...rules, merge: false } : rules;
     const isStored =
       (batch.timestamps[i] as number) >= bounds.minValidMs &&
-      this.#judge(place, batch, refs, i, strict, inOrderOnly) === SampleVerdict.ok;
+      this.#admitSample(place, batch, refs, i, strict, inOrderOnly) === SampleVerdict.ok;
     return isStored ? SampleVerdict.ok : SampleVerdict.duplicate;
   }
 
-  #judgeNewSeries(labels: Labels, batch: WriteBatch, i: number, rules: AdmitRules): SampleVerdict {
+  /** Finds or creates the sample's series, and puts it into `refs`. */
+  #admitSeries(
+    { shard }: AdmitPlace,
+    batch: WriteBatch,
+    refs: Int32Array,
+    i: number,
+    rules: AdmitRules,
+  ): SampleVerdict {
+    const series = batch.refs[i] as number;
+    let ref = refs[series] as number;
+    if (ref >= 0 && this.#head.isOf(ref, shard)) return SampleVerdict.ok;
+    const labels = batch.series.at(series) as Labels;
+    ref = rules.checksNewSeries ? this.#head.find(shard, labels) : -1;
+    const verdict =
+      ref < 0 && rules.checksNewSeries ? this.#admitNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
+    if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(shard, labels);
+    refs[series] = ref;
+    return ref < 0 && verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
+  }
+
+  #admitNewSeries(labels: Labels, batch: WriteBatch, i: number, rules: AdmitRules): SampleVerdict {
     const { isRuleResult, merge } = rules;
     const { freeSlots } = this.#head.churn;
     const reserve = this.#reserve?.isUnderPressure(freeSlots) === true ? this.#reserve : undefined;
@@ -398,7 +389,7 @@ export class Admission {
   }
 
   /**
-   * Whether this may be the retry of a marker that `#judgeNewSeries` dropped before later samples created its series. It is
+   * Whether this may be the retry of a marker that `#admitNewSeries` dropped before later samples created its series. It is
    * then stored out of order, because the series may be live elsewhere by now.
    */
   #mayHaveDropped(batch: WriteBatch, ref: number, i: number, { isRepeated }: AdmitRules): boolean {
