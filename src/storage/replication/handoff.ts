@@ -200,8 +200,9 @@ export class Handoff {
    * everything now.
    */
   async #declare(): Promise<boolean> {
-    const { table, splits, isSplitting } = this.#view;
-    if (isSplitting) return false;
+    const { table, splits, isSplitting, hasQuorum } = this.#view;
+    // A report that waits for a quorum would not cover what is stored meanwhile.
+    if (isSplitting || !hasQuorum) return false;
     const unlisted = this.#hosted.hosted.filter((shard) => {
       const entry = table.shards[shard];
       if (entry === undefined || this.#isAccountedFor(entry) || this.#isLeftover(shard)) return false;
