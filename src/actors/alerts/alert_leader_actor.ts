@@ -94,7 +94,7 @@ export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessage
 ]);
 
 export interface AlertLeaderDeps
-  extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'retentionMs' | 'onRefusal'> {
+  extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'alertBytesMax' | 'retentionMs' | 'onRefusal'> {
   readonly restoreAlerts: () => readonly StoredAlert[];
   /** Resolves when the alerts are replicated. */
   readonly saveAlerts: (alerts: readonly StoredAlert[], removed: readonly string[]) => Promise<void>;
@@ -150,6 +150,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       silences: deps.silences(),
       startDelayMs: defaultStartDelayMs,
       resumeDelayMs: defaultStartDelayMs,
+      alertBytesMax: deps.alertBytesMax,
       perAlertnameLimit: deps.perAlertnameLimit,
       retentionMs: deps.retentionMs,
       onQuorumLoss: deps.onQuorumLoss,

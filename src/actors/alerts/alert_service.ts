@@ -86,6 +86,7 @@ export interface AlertServiceDeps {
   /** `--shadow`: notifications are recorded instead of sent. */
   readonly isShadow?: boolean;
   readonly perAlertnameLimit?: () => number;
+  readonly alertBytesMax?: number | undefined;
   readonly onRefusal?: OnRefusal;
   /** Retention of the notification log and history. */
   readonly retentionMs?: number;
@@ -328,6 +329,7 @@ export class AlertService {
       // A leader that cannot commit has been deposed, and its successor sends.
       onQuorumLoss: role === 'standIn' ? 'notify' : 'hold',
       perAlertnameLimit,
+      alertBytesMax: this.#deps.alertBytesMax,
       onRefusal: this.#deps.onRefusal,
       retentionMs,
       externalUrl: this.#deps.externalUrl,

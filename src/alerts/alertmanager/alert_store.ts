@@ -1,4 +1,4 @@
-/** The dispatcher's alerts by fingerprint, and the limits on their number. */
+/** The dispatcher's alerts by fingerprint, and the limits on their number and size. */
 
 import { FairPool } from '../../lib/base/index.ts';
 import { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
@@ -8,12 +8,21 @@ const charactersPerAlert = 2_048;
 /** An alert with a distant end is probably not renewed, and must not outlast a pause by as much. */
 const extensionMsMax = 10 * 60_000;
 
-/** A user's large alert counts as several, so the limit also bounds the user's memory. */
-function weightOf({ consumer, labels, annotations, generatorUrl }: StoredAlert): number {
-  if (consumer === undefined) return 1;
+const alertBytesMin = 256;
+
+function charactersOf({ labels, annotations, generatorUrl }: StoredAlert): number {
   const texts = [...labels.flat, ...Object.entries(annotations).flat(), generatorUrl];
-  return Math.ceil(texts.reduce((sum, { length }) => sum + length, 1) / charactersPerAlert);
+  return texts.reduce((sum, { length }) => sum + length, 1);
 }
+
+/** A user's large alert counts as several. */
+const weightOf = (alert: StoredAlert): number =>
+  alert.consumer === undefined ? 1 : Math.ceil(charactersOf(alert) / charactersPerAlert);
+
+const bytesOf = (alert: StoredAlert): number => alertBytesMin + charactersOf(alert);
+
+/** Without users, a flood of one alert must still leave room for the others. */
+const sourceOf = ({ consumer, labels }: StoredAlert): string => consumer ?? labels.get('alertname');
 
 function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations']): boolean {
   const names = Object.keys(a);
@@ -23,12 +32,15 @@ function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations'])
 export class AlertStore {
   readonly #alerts = new Map<string, StoredAlert>();
   readonly #pool = new FairPool<string>();
+  readonly #bytes = new FairPool<string>();
+  readonly #bytesMax: number;
   readonly #perAlertnameLimit: () => number;
   /** The fingerprints that count against the limit of each alert name. */
   readonly #counted = new Map<string, FairPool<string>>();
 
   /** `perAlertnameLimit` 0: no limit. */
-  constructor(perAlertnameLimit: () => number) {
+  constructor(perAlertnameLimit: () => number, bytesMax: number = Number.POSITIVE_INFINITY) {
+    this.#bytesMax = bytesMax;
     this.#perAlertnameLimit = perAlertnameLimit;
   }
 
@@ -49,6 +61,11 @@ export class AlertStore {
   exceededLimit(alert: StoredAlert, nowMs: number): 'total' | 'alertname' | undefined {
     const { fingerprint, labels, consumer = '' } = alert;
     if (!this.#pool.admits(allAlerts, fingerprint, consumer, weightOf(alert))) return 'total';
+    const bytes = bytesOf(alert);
+    // A renewal that is refused for a longer value in its text would resolve the alert.
+    const isRenewal = bytes < 2 * this.#bytes.sizeOf(fingerprint);
+    if (!isRenewal && !this.#bytes.admits({ limit: this.#bytesMax }, fingerprint, sourceOf(alert), bytes))
+      return 'total';
     const counted = this.#counted.get(labels.get('alertname'));
     const perName = { limit: this.#perAlertnameLimit() };
     if (counted === undefined || counted.admits(perName, fingerprint, consumer)) return undefined;
@@ -77,6 +94,7 @@ export class AlertStore {
     }
     this.#alerts.set(alert.fingerprint, alert);
     this.#pool.set(alert.fingerprint, alert.consumer ?? '', weightOf(alert));
+    this.#bytes.set(alert.fingerprint, sourceOf(alert), bytesOf(alert));
     if (this.#perAlertnameLimit() > 0) {
       const name = alert.labels.get('alertname');
       const counted = this.#counted.get(name) ?? new FairPool();
@@ -112,6 +130,7 @@ export class AlertStore {
   delete({ fingerprint, labels }: StoredAlert): void {
     this.#alerts.delete(fingerprint);
     this.#pool.delete(fingerprint);
+    this.#bytes.delete(fingerprint);
     const name = labels.get('alertname');
     const counted = this.#counted.get(name);
     counted?.delete(fingerprint);

@@ -66,6 +66,8 @@ export interface DispatcherOptions {
   readonly resumeDelayMs?: number;
   /** 0 or absent: no limit. */
   readonly perAlertnameLimit?: (() => number) | undefined;
+  /** For the texts of all alerts. */
+  readonly alertBytesMax?: number | undefined;
   /** Retention of notification log entries. */
   readonly retentionMs?: number | undefined;
   /** Without a quorum: notify anyway (a duplicate is better than a loss), or hold notifications back. */
@@ -120,7 +122,7 @@ export class Dispatcher {
   constructor(options: DispatcherOptions) {
     this.#options = options;
     this.#inherited = new InheritedIntents(options.resumeDelayMs ?? 0);
-    this.#alerts = new AlertStore(options.perAlertnameLimit ?? (() => 0));
+    this.#alerts = new AlertStore(options.perAlertnameLimit ?? (() => 0), options.alertBytesMax);
     this.#config = options.config;
     this.#silences = options.silences;
     this.#root = new RouteNode(options.config.route);

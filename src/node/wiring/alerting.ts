@@ -96,6 +96,8 @@ export function wireAlerting(
     teamHosts: teamHosts(flags.teamsAllowedHosts),
     isShadow: flags.isShadow,
     onRefusal,
+    // The replicated state and the notifications hold further copies.
+    alertBytesMax: context.memory && Math.floor(context.memory.limitBytes / 16),
     perAlertnameLimit: () => alertsPerName,
     retentionMs: flags.dataRetentionMs,
     onQuorumLoss: flags.clusterOnQuorumLoss,
