@@ -1,8 +1,7 @@
-export { type Capacity, DelayWindow, type MemoryUse } from './admission/capacity.ts';
+export { type Capacity, type DelayLimits, DelayWindow, type MemoryUse } from './admission/capacity.ts';
 export {
   Entrance,
   type EntranceObserver,
-  type EntranceOptions,
   OverloadError,
   type Ticket,
 } from './admission/entrance.ts';

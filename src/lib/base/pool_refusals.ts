@@ -8,7 +8,7 @@ import { type Problem, Problems } from './problems.ts';
 const poolTexts = {
   requests: 'concurrent requests (--web.max-connections)',
   request_bodies: 'bytes of request bodies in flight',
-  responses: 'bytes of unread responses',
+  responses: 'unread responses',
   query_queue: 'queued queries (50 times --query.max-concurrency)',
   remote_read_queue: 'queued remote reads',
   silences: 'silences (--silences.max-silences, or their total size)',

@@ -200,6 +200,10 @@ export class NodeRemoteBackend implements RemoteBackend {
     };
   }
 
+  get hasWaitingReads(): boolean {
+    return this.#reads.waiting > 0;
+  }
+
   async read(
     body: Uint8Array,
     signal: AbortSignal,

@@ -1,9 +1,9 @@
 /** The entrances of the control thread, apart from that of queries. docs/design/admission.md gives the reasons for their sizes. */
 import {
   type Clock,
+  type DelayLimits,
   DelayWindow,
   Entrance,
-  type EntranceOptions,
   type Logger,
   overloadReporter,
   type Registry,
@@ -28,28 +28,34 @@ export function createEntrances(
 ): Entrances {
   const { clock } = deps;
   const memory = bodyMemory(pressure);
-  const options = (kind: WorkKind, targetMs: number, min: number): EntranceOptions => ({
-    clock,
-    capacity: new DelayWindow({
-      targetMs,
-      min,
-      max: Math.min(16 * min, memory.bodyBytesMax / 16),
-      ...(kind === 'writes' && { lateMs }),
-    }),
-    observer: overloadReporter(kind, deps),
+  const window = (targetMs: number, min: number): DelayLimits => ({
+    targetMs,
+    min,
+    max: Math.min(16 * min, memory.bodyBytesMax / 16),
   });
-  /** These may wait long for a quorum or for their client. */
   const timed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
-    new Entrance({ ...options(kind, targetMs, min), stalledMs: (cost) => lateMs * Math.max(1, cost / min) });
+    new Entrance({
+      clock,
+      capacity: new DelayWindow({ ...window(targetMs, min), lateMs }),
+      observer: overloadReporter(kind, deps),
+    });
+  /** These last as long as their client takes to read them. */
+  const streamed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
+    new Entrance({
+      clock,
+      capacity: new DelayWindow(window(targetMs, min)),
+      observer: overloadReporter(kind, deps),
+      stalledMs: (cost) => lateMs * Math.max(1, cost / min),
+    });
   const workers = Math.max(1, layout.workers);
   return {
     bodyBytesMax: memory.bodyBytesMax,
     uploads: new Entrance({ clock, capacity: memory, observer: overloadReporter('uploads', deps) }),
     responses: new Entrance({ clock, capacity: memory }),
     alerts: timed('alerts', 500, mebibyte),
-    pushes: timed('pushes', 300, mebibyte),
-    writes: new Entrance(options('writes', 300, 4 * mebibyte * workers)),
-    federations: timed('federations', 500, 4 * requestCost),
-    transfers: timed('transfers', 100, 16 * mebibyte),
+    pushes: timed('pushes', 300, mebibyte / 4),
+    writes: timed('writes', 300, 4 * mebibyte * workers),
+    federations: streamed('federations', 500, 4 * requestCost),
+    transfers: streamed('transfers', 100, 16 * mebibyte),
   };
 }

@@ -21,6 +21,8 @@ declare module 'fastify' {
   interface FastifyInstance {
     /** Call before a large response is sent. */
     holdResponse?: (reply: FastifyReply, bytes: number) => void;
+    /** Disconnects a client that has stopped reading, as soon as others need what its response holds. */
+    endIfUnread?: (reply: FastifyReply, isNeeded: () => boolean) => void;
   }
 }
 
@@ -81,12 +83,13 @@ function enter(
 }
 
 function whenUnread(reply: FastifyReply, clock: Clock, giveUp: () => void): void {
-  let hasRead = false;
+  let [hasRead, wasBlocked] = [false, false];
   reply.raw.on('drain', () => {
     hasRead = true;
   });
   const watch = repeat(clock, unreadMsMax, () => {
-    if (!hasRead) giveUp();
+    if (!hasRead && wasBlocked) giveUp();
+    wasBlocked = reply.raw.writableLength > 0;
     hasRead = false;
   });
   whenOver(reply, () => watch.cancel());
@@ -96,15 +99,17 @@ function whenUnread(reply: FastifyReply, clock: Clock, giveUp: () => void): void
 export function admitRequests(app: FastifyInstance, entrances: RequestEntrances, clock: Clock): void {
   const { uploads, responses, bodyBytesMax } = entrances;
   spreadRetries(app, clock);
+  const endIfUnread = (reply: FastifyReply, isNeeded: () => boolean): void =>
+    whenUnread(reply, clock, () => {
+      if (!isNeeded()) return;
+      app.onPoolRefusal?.('responses', consumerOf(reply.request));
+      reply.raw.destroy();
+    });
+  app.decorate('endIfUnread', endIfUnread);
   app.decorate('holdResponse', (reply: FastifyReply, cost: number): void => {
-    const source = consumerOf(reply.request);
-    const ticket = responses.tryEnter({ source, cost });
-    if (ticket !== undefined) whenOver(reply, ticket.leave);
-    else
-      whenUnread(reply, clock, () => {
-        app.onPoolRefusal?.('responses', source);
-        reply.raw.destroy();
-      });
+    const ticket = responses.tryEnter({ source: consumerOf(reply.request), cost });
+    if (ticket === undefined) endIfUnread(reply, () => true);
+    else whenOver(reply, ticket.leave);
   });
   const refuseBody = (reply: FastifyReply, bytes = 0): void => {
     if (bytes > bodyBytesMax) plainError(reply, 413, tooLargeText(bodyBytesMax));

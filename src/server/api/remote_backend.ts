@@ -46,6 +46,7 @@ export interface RemoteBackend {
   otlp(body: OtlpBody, signal: AbortSignal, permit: Permit, sender?: string): Promise<WriteResponse>;
   /** The snappy-compressed body as received. */
   read(body: Uint8Array, signal: AbortSignal, permit: Permit, client?: string): Promise<ReadResponse>;
+  readonly hasWaitingReads?: boolean;
   /** `accept`: the header. */
   federate(
     selectors: readonly string[],

@@ -15,7 +15,7 @@ export interface MemoryUse {
   readonly share: number;
 }
 
-interface DelayLimits {
+export interface DelayLimits {
   /** A class of work that tolerates less delay gives way to one that tolerates more. */
   readonly targetMs: number;
   /** Keeps the class from starving. */

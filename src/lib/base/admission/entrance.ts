@@ -44,7 +44,7 @@ export interface EntranceOptions {
   readonly entriesMax?: number;
   /** The queue's length for each source, and a tenth of its total. Without it, the callers bound the queue. */
   readonly waitingMax?: number;
-  /** Work that takes longer is waiting for something that has failed, and no longer keeps other work out. */
+  /** Work that takes longer is waiting for its client, and no longer keeps other work out. */
   readonly stalledMs?: (cost: number) => number;
 }
 

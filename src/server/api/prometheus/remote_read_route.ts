@@ -29,6 +29,7 @@ export function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBac
         reply.headers({ 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' });
         return sendParts(reply, [response.body]);
       case 'chunks':
+        app.endIfUnread?.(reply, () => backend.hasWaitingReads === true);
         return reply
           .header('content-type', chunksType)
           .send(Readable.from(response.pieces, { objectMode: false, highWaterMark: 1 }));
