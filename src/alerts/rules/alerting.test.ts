@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../lib/model/index.ts';
+import { ruleProblems } from './problems.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { PostedAlert } from './types.ts';
 
@@ -267,4 +268,24 @@ test('a rule whose alerts exceed the memory limit fails, and keeps the alerts th
     rule.alerts.map(({ labels, state }) => [labels.get('instance'), state]),
     [['a', 'firing']],
   );
+});
+
+test('without room, a rule keeps its alerts and pages with its first hundred, and the status counts the others', async () => {
+  const world = new RuleWorld();
+  let bytesMax = 0;
+  const hasRoomForAlerts = (): boolean => (group.alertingRules[0]?.heldBytes ?? 0) < bytesMax;
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]), {}, { hasRoomForAlerts });
+  world.answers.set(
+    'up == 0',
+    Array.from({ length: 500 }, (_, i) => vector([{ instance: `${i}` }, 0])).flat(),
+  );
+  const seen = [];
+  for (bytesMax of [0, 500_000, 0, 1e9]) {
+    await world.at(group, (seen.length + 1) * minute);
+    const firing = group.alertingRules[0]?.alerts.filter(({ state }) => state === 'firing').length;
+    seen.push(
+      `${firing} ${/(\d+) new alerts.*"Down"/.exec(ruleProblems([group])[0]?.message ?? '')?.[1] ?? 0}`,
+    );
+  }
+  assert.deepEqual(seen, ['100 400', '300 200', '300 200', '500 0']);
 });

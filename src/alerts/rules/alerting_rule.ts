@@ -39,6 +39,8 @@ export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 const alertCharactersMax = 1 << 20;
 /** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
 const alertBytes = 2048;
+/** A rule may always have so many alerts, so that it pages. It asks for room once for so many further ones. */
+const alertsPerGrant = 100;
 
 /** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -66,6 +68,8 @@ export interface EvaluationContext {
   readonly isReplay?: boolean;
   /** Starts memory accounting for the alerts. Default: no limit. */
   readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
+  /** Whether all rules together may have more alerts. Default: always. */
+  readonly hasRoomForAlerts?: (() => boolean) | undefined;
   /** Of the firing alerts missing from the result, returns those that keep firing because samples were refused. */
   readonly undecided?: (rule: AlertingRule, ending: readonly Alert[]) => Promise<readonly Alert[]>;
   /** Called for each label and annotation that was expanded. */
@@ -121,6 +125,10 @@ export class AlertingRule {
   inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
   /** It has not been evaluated yet. */
   isNew = true;
+  /** The estimated memory of the alerts of its last or running evaluation. */
+  heldBytes = 0;
+  /** The new alerts that its last evaluation had no room for. */
+  omittedAlerts = 0;
   readonly #options: AlertingRuleOptions;
   readonly #labelTexts: readonly ExpandableText[];
   readonly #annotationTexts: readonly ExpandableText[];
@@ -165,7 +173,11 @@ export class AlertingRule {
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const vector = await queryVector(this.config.expr, context);
-    const found = await this.#foundAlerts(vector, context);
+    const { heldBytes } = this;
+    const found = await this.#foundAlerts(vector, context).catch((error: unknown) => {
+      this.heldBytes = heldBytes;
+      throw error;
+    });
     const ending = this.alerts.filter(({ state, labels }) => state === 'firing' && !found.has(labels.key()));
     const undecided = ending.length > 0 ? await context.undecided?.(this, ending) : undefined;
     for (const alert of undecided ?? []) found.set(alert.labels.key(), alert);
@@ -217,10 +229,20 @@ export class AlertingRule {
         ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
         : undefined;
     const charge = context.beginCharge?.();
+    let [bytes, omitted, granted] = [0, 0, 0];
+    const admitsNew = (): boolean => {
+      if (found.size < alertsPerGrant) return true;
+      if (granted === 0 && omitted === 0 && context.hasRoomForAlerts?.() !== false) granted = alertsPerGrant;
+      if (granted === 0) omitted++;
+      else granted--;
+      return omitted === 0;
+    };
     await forEachPaced(vector, context, async (sample) => {
       const alert = await this.#newAlert(sample, context, budget);
       const key = alert.labels.key();
       if (found.has(key)) throw new DuplicateAlertLabelsError();
+      const isKnown = this.#active.has(key) || this.inheritedActiveAtMs?.has(key) === true;
+      if (!isKnown && !admitsNew()) return;
       const characters = Object.values(alert.annotations).reduce(
         (sum, text) => sum + text.length,
         key.length,
@@ -231,7 +253,10 @@ export class AlertingRule {
         throw new AlertMemoryError(vector.length, errorText(error));
       }
       found.set(key, alert);
+      bytes += alertBytes + 2 * characters;
+      if (!isKnown) this.heldBytes += alertBytes + 2 * characters;
     });
+    [this.heldBytes, this.omittedAlerts] = [bytes, omitted];
     return found;
   }
 

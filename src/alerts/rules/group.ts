@@ -54,7 +54,7 @@ export const defaultResendDelayMs = 60_000;
 export interface RuleGroupDeps
   extends Pick<BatchDeps, 'metricsRead'>,
     Partial<Pick<RefusedInputs, 'refusedSamples' | 'expressionsOf'>>,
-    Pick<EvaluationContext, 'beginCharge'> {
+    Pick<EvaluationContext, 'beginCharge' | 'hasRoomForAlerts'> {
   readonly query: GroupQueryFunc;
   /** Without it every query runs alone. */
   readonly queryBatch?: BatchQueryFunc;
@@ -478,6 +478,7 @@ export class RuleGroup {
       undecided: (rule, ending) => this.#undecided(rule, ending, slotMs, signal),
       clock: this.#deps.clock,
       signal,
+      hasRoomForAlerts: this.#deps.hasRoomForAlerts,
       beginCharge: this.#deps.beginCharge,
       noteExpansion: (isGood) => {
         this.#deps.metrics?.expansions.inc();

@@ -1,4 +1,4 @@
-/** Reports rules that keep failing or are too slow, for the cluster status. */
+/** Reports rules that keep failing, are too slow or have too many alerts, for the cluster status. */
 import type { Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 import type { RuleGroup } from './group.ts';
@@ -8,7 +8,16 @@ const failingMsMin = 60_000;
 const errorLengthMax = 300;
 
 export function ruleProblems(groups: readonly RuleGroup[]): Problem[] {
-  return [...failingRules(groups), ...slowGroups(groups)];
+  return [...failingRules(groups), ...slowGroups(groups), ...omittedAlerts(groups)];
+}
+
+function omittedAlerts(groups: readonly RuleGroup[]): Problem[] {
+  const rules = groups.flatMap(({ alertingRules }) => alertingRules);
+  const omitted = rules.reduce((sum, rule) => sum + rule.omittedAlerts, 0);
+  if (omitted === 0) return [];
+  const largest = rules.reduce((a, b) => (b.heldBytes > a.heldBytes ? b : a));
+  const message = `The node is overloaded, and has no memory for ${omitted} new alerts. The alerts of rule "${largest.name}" take most`;
+  return [{ code: 'overloaded', severity: 'error', message }];
 }
 
 function slowGroups(groups: readonly RuleGroup[]): Problem[] {

@@ -30,6 +30,7 @@ export type OnRefusal = (pool: PoolName, consumer: string) => void;
 const loadPools: readonly PoolName[] = [
   'requests',
   'request_bodies',
+  'responses',
   'query_queue',
   'remote_read_queue',
   'push_queue',

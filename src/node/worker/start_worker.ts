@@ -350,13 +350,14 @@ function startRules(
     readonly tableCheck: TableCheck;
     readonly reportGap: (gap: KnownGap) => void;
   },
-  { nodeId, limits }: WorkerSettings,
+  { nodeId, limits, memoryLimitBytes, layout }: WorkerSettings,
   system: ActorSystem,
   thread: ThreadLink,
 ): RuleGroups {
   const support = thread.remoteRef<RuleSupportMessage>(`/${ruleSupportName}`);
   const sources = new RuleSources({ ...parts, support, limits });
-  return new RuleGroups({ ...parts, nodeId, system, support, sources });
+  const alertBytesMax = memoryLimitBytes && memoryLimitBytes / (layout.workers > 1 ? 8 : 4);
+  return new RuleGroups({ ...parts, alertBytesMax, nodeId, system, support, sources });
 }
 
 function startRemoteStorage(parts: Parts, { layout: { workers }, version }: WorkerSettings): RemoteStorage {
