@@ -13,6 +13,7 @@ export type Commands = Readonly<Record<string, () => Promise<CommandModule>>>;
 const allCommands: Commands = {
   node: () => import('./commands/node/command.ts'),
   local: () => import('./commands/local/command.ts'),
+  status: () => import('./commands/status.ts'),
   check: () => import('./commands/check/command.ts'),
   test: () => import('./commands/test_rules.ts'),
   rules: () => import('./commands/rules/command.ts'),

@@ -182,6 +182,7 @@ test('help is grouped and exits with 0', async () => {
   const { exitCode, out } = await run('node', '--help');
   assert.equal(exitCode, 0);
   assert.match(out, /\nStorage:\n {2}--storage\.tsdb\.path <path> /);
+  assert.match(out, /^One machine:.*Three machines.*--cluster.join.*Usage:/s);
   assert.doesNotMatch(out, /console/);
 });
 

@@ -17,7 +17,7 @@ export { loadConfig, notYetEffective } from './config/load_config.ts';
 export { checkAgentConfig } from './config/remote_storage_settings.ts';
 export { engineFeatures } from './flags/features.ts';
 export type { FlagSpec } from './flags/flag_spec.ts';
-export { flagTable, flagText } from './flags/flag_table.ts';
+export { environmentName, flagTable, flagText } from './flags/flag_table.ts';
 export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from './flags/flag_values.ts';
 export type { NodeFlags, ParsedNodeFlags } from './flags/flags.ts';
 export { ignoredFlags } from './flags/ignored_flags.ts';

@@ -52,3 +52,16 @@ test('a forgotten bracket or quote is reported at the line where it opens', () =
 test('an indented first entry is an error, not the end of the file', () => {
   assert.throws(() => read('# comment\n a: b\nc: d\n'), /a\.yml:2: the first entry is indented/);
 });
+
+test('a tab in the indentation is named, with its line', () => {
+  const lines = ['a:', '  b: 1', '  c: 2', '', 'd:', '  - e: f', '', '    g:', '      - h: [i]', '  - j: k'];
+  for (const [at, line] of lines.entries()) {
+    if (!line.startsWith(' ')) continue;
+    for (const indented of [line.replace(/^ +/, '\t'), line.replace(/ {2}(?! )/, '\t'), `\t${line}`])
+      assert.throws(
+        () => read(lines.with(at, indented).join('\n')),
+        RegExp(`a.yml:${at + 1}: .* with a tab`),
+        indented,
+      );
+  }
+});

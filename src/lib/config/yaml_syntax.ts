@@ -99,6 +99,8 @@ export function scalarText(scalar: Scalar.Parsed, text: string): string {
 
 const tooDeep = 'nested too deeply to be read';
 
+const lineStart = (text: string, offset: number): number => text.lastIndexOf('\n', offset) + 1;
+
 function explain(
   errors: readonly YAMLError[],
   document: Document.Parsed,
@@ -109,11 +111,15 @@ function explain(
   if (overflow !== undefined) return [{ offset: overflow.pos[0], message: tooDeep }];
   const all = errors.map(({ pos, message }) => ({ offset: pos[0], message }));
   const [first] = all;
+  // A tab also derails the line before it, whose error would come first.
+  const tab =
+    first && /^(?:.*\n\s*?)??(?<=^|\n) *\t(?=[ \t]*[^\s#])/.exec(text.slice(lineStart(text, first.offset)));
+  if (first && tab && unclosedAt(document, text, first.offset) === undefined) {
+    const offset = lineStart(text, first.offset) + tab[0].length - 1;
+    return [{ offset, message: 'this line is indented with a tab; YAML allows only spaces' }];
+  }
   // Text copied from a web page may have no-break spaces, which look like the spaces that YAML needs.
-  if (
-    first !== undefined &&
-    /^.*[:-]\u00a0|^ *\u00a0/.test(text.slice(text.lastIndexOf('\n', first.offset) + 1))
-  )
+  if (first !== undefined && /^.*[:-]\u00a0|^ *\u00a0/.test(text.slice(lineStart(text, first.offset))))
     return [
       { offset: first.offset, message: 'this line has a no-break space (U+00A0) in place of a space' },
       first,

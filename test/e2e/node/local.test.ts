@@ -29,7 +29,7 @@ async function assertDemonstration(): Promise<void> {
     'api/v1/rules': /HostDown.*TorchringNodeDown|TorchringNodeDown.*HostDown/,
     'alertmanager/api/v2/alerts': /This alert is a demonstration/,
     'alertmanager/api/v2/silences': /"createdBy":"torchring local"/,
-    'alertmanager/api/v2/notifications': /Demonstration/,
+    'api/v1/alerts/teams': /cluster:all/,
   };
   for (const [path, pattern] of Object.entries(expected)) {
     await until(`/${path} matches ${pattern}`, async () => {

@@ -13,6 +13,7 @@ import { formatDuration } from '../lib/time.ts';
 import { updateUrl, useUrlParams } from '../lib/url_state.ts';
 import { toneOf } from '../pages/cluster/health.ts';
 import { OtherNodes } from '../pages/cluster/other_nodes.tsx';
+import { FirstSteps } from './first_steps.tsx';
 import { CurrentUser } from './login.tsx';
 import logo from './logo.svg';
 import { routeOf, sections } from './routes.ts';
@@ -40,6 +41,7 @@ export function Shell() {
       <main className="content" id="content" data-kiosk={isKiosk} tabIndex={-1}>
         {!isAlertmanagerOnly && <NodeNotices />}
         <ClockNotice />
+        {path === document.documentElement.dataset['home'] && !isKiosk && <FirstSteps />}
         <ErrorBoundary key={path}>
           <Suspense fallback={<Loading />}>
             {!isAllowed ? (
@@ -69,7 +71,10 @@ function NodeNotices() {
       {data?.data
         ?.filter(({ active }) => active)
         .map(({ text }) => (
-          <Notice key={text} tone="warn" title={text} />
+          <Notice key={text} tone="warn" title={text}>
+            {text.includes('reload') &&
+              cluster.data?.data.problems?.find(({ code }) => code === 'reload_failed')?.message}
+          </Notice>
         ))}
     </>
   );

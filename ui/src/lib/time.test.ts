@@ -29,3 +29,10 @@ test('relative times are rounded down', () => {
     ['1m ago', 'in 2h', 'just now'],
   );
 });
+
+test('a shortened duration has no milliseconds beside seconds', () => {
+  assert.deepEqual(
+    [36_709, 60_200, 709].map((ms) => formatDuration(ms, 2)),
+    ['37s', '1m', '709ms'],
+  );
+});

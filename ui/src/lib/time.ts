@@ -10,7 +10,8 @@ export function parseDuration(text: string): number | undefined {
 
 export function formatDuration(ms: number, unitsMax = units.length): string {
   const parts: string[] = [];
-  let rest = Math.round(ms);
+  // A shortened duration is for reading, where milliseconds beside seconds are noise.
+  let rest = unitsMax < units.length && ms > 1000 ? 1000 * Math.round(ms / 1000) : Math.round(ms);
   for (const [unit, size] of units) {
     if (rest >= size) parts.push(Math.floor(rest / size) + unit);
     rest %= size;

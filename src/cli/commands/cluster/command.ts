@@ -27,18 +27,20 @@ const clusterChanges = {
   forget: 'Permanently remove a node that is down, and stop waiting for its data',
 } as const;
 
+export function registerView(parent: Command, action: keyof typeof clusterViews, cli: Cli): void {
+  addNodeCommand(parent, action, clusterViews[action])
+    .option('--json', 'Print the API response as JSON.')
+    .action(async (values: QueriedNodeValues & { json?: boolean }) => {
+      const asked = { action, json: values.json === true };
+      await withNode(values, cli, async (client) => cli.setExitCode(await runCluster(client, asked, cli)));
+    });
+}
+
 export function register(program: Command, cli: Cli): void {
   const cluster = program
     .command('cluster')
     .description('Inspect and manage a running cluster through any node');
-  for (const [action, description] of Object.entries(clusterViews)) {
-    addNodeCommand(cluster, action, description)
-      .option('--json', 'Print the API response as JSON.')
-      .action(async (values: QueriedNodeValues & { json?: boolean }) => {
-        const asked = { action: action as keyof typeof clusterViews, json: values.json === true };
-        await withNode(values, cli, async (client) => cli.setExitCode(await runCluster(client, asked, cli)));
-      });
-  }
+  for (const action of ['status', 'members', 'shards'] as const) registerView(cluster, action, cli);
   registerPlannedWork(cluster, cli);
   registerGaps(cluster, cli);
   registerSplit(cluster, cli);

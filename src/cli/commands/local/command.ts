@@ -1,9 +1,12 @@
 /** The options of `torchring local`. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { flagTable, ignoredFlags } from '../../../node/index.ts';
 import type { Cli } from '../../command.ts';
 import { basePortDefault, wholeNumber } from '../../options.ts';
+import { parseNotify, parseScrape } from './additions.ts';
 import { allFaults, type Fault } from './faults.ts';
+import type { AppTarget } from './layout.ts';
 import { runLocal } from './local.ts';
 
 const localNodesDefault = 3;
@@ -16,6 +19,8 @@ interface LocalValues {
   readonly data: string;
   readonly 'config.file'?: string;
   readonly 'alertmanager.config.file'?: string;
+  readonly scrape?: readonly AppTarget[];
+  readonly notify?: readonly string[];
   readonly shadow?: true;
   readonly drill?: true | readonly Fault[];
 }
@@ -74,6 +79,16 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
   const local = program
     .command('local')
     .description('Run a whole cluster on this machine, to try it')
+    .option(
+      '--scrape <[job=]address>',
+      'Monitor this app, given as HOST:PORT or a URL, and alert when it is down. Repeatable.',
+      (text, before: readonly AppTarget[] = []) => [...before, parseScrape(text)],
+    )
+    .option(
+      '--notify <url>',
+      'Send all alerts to this Slack or other webhook. Repeatable.',
+      (text, before: readonly string[] = []) => [...before, parseNotify(text)],
+    )
     .option('--nodes <n>', 'Number of nodes.', wholeNumber(1, localNodesMax), localNodesDefault)
     .option(
       '--base-port <port>',
@@ -81,9 +96,12 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
       wholeNumber(1, portMax),
       basePortDefault,
     )
-    .option('--data <dir>', 'Directory for data and logs.', 'data')
-    .option('--config.file <path>', 'Prometheus configuration file; default: the cluster scrapes itself.')
-    .option('--alertmanager.config.file <path>', 'Alertmanager configuration file.')
+    .option('--data <dir>', 'Directory for configuration, data and logs.', 'data')
+    .option('--config.file <path>', 'Prometheus configuration file; default: prometheus.yml in --data.')
+    .option(
+      '--alertmanager.config.file <path>',
+      'Alertmanager configuration file; default: alertmanager.yml in --data.',
+    )
     .option('--shadow', 'Start every node in shadow mode, in which it sends nothing out.')
     .option(
       '--drill [faults]',
@@ -100,9 +118,12 @@ export function register(program: Command, cli: Cli, run: typeof runLocal = runL
         dataPath: values.data,
         configFile: values['config.file'],
         alertmanagerConfigFile: values['alertmanager.config.file'],
+        ...(values.scrape && { scrape: values.scrape }),
+        ...(values.notify && { notify: values.notify }),
         extraArguments: values.shadow ? [...extraArguments, '--shadow'] : extraArguments,
       };
       if (values.drill === undefined) return cli.setExitCode(await run(options));
+      if (values.scrape ?? values.notify) command.error('error: --drill takes neither --scrape nor --notify');
       const { runLocalDrill } = await import('./drill.ts');
       const dataPath = command.getOptionValueSource('data') === 'default' ? undefined : values.data;
       const faults = values.drill === true ? allFaults : values.drill;

@@ -1,20 +1,8 @@
-/** What `torchring local` sets up without a configuration, so that every page of the UI has something to show. */
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** What `torchring local` sets up without an app or a receiver, so that the alerting pages have something to show. */
 import { errorText } from '../../../lib/base/index.ts';
-import { type LocalNode, type LocalOptions, selfScrapeConfig } from './layout.ts';
+import type { LocalNode } from './layout.ts';
 
-const shippedRules = ['hosts', 'torchring'].map((name) =>
-  fileURLToPath(new URL(`../../../../deploy/rules/${name}.yml`, import.meta.url)),
-);
-
-const header = '# Written by "torchring local" at each start.';
-
-const demoRules = `${header}
-groups:
+export const demoRules = `groups:
   - name: demonstration
     rules:
       - alert: Demonstration
@@ -22,69 +10,8 @@ groups:
         labels: { severity: info }
         annotations:
           summary: This alert is a demonstration. It always fires, and nothing is wrong.
-          description: Try silencing it. Its notifications go to the "torchring local" process, which discards them.
+          description: Try silencing it. To end it, delete rules/demonstration.yml in the data directory.
 `;
-
-const alertmanagerConfig = (port: number): string => `${header} No notification leaves this machine.
-route:
-  receiver: discard
-  group_by: [alertname]
-  group_wait: 1s
-  group_interval: 1m
-  routes:
-    - matchers: [severity="critical"]
-      receiver: discard
-      repeat_interval: 1h
-
-receivers:
-  - name: discard
-    webhook_configs:
-      - url: http://127.0.0.1:${port}/
-`;
-
-/** Accepts webhooks on a free loopback port for as long as this process runs, and returns the port. */
-async function startReceiver(): Promise<number> {
-  const server = process.getBuiltinModule('node:http').createServer((request, response) => {
-    request.resume().once('end', () => response.setHeader('connection', 'close').end());
-  });
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-  return (server.address() as AddressInfo).port;
-}
-
-const isGiven = ({ extraArguments }: LocalOptions, flag: string, variable: string): boolean =>
-  Boolean(process.env[variable]) || extraArguments.some((word) => word.split('=')[0] === `--${flag}`);
-
-export interface Demo {
-  /** With the flags that the demonstration needs. */
-  readonly options: LocalOptions;
-  readonly hasAlerts: boolean;
-}
-
-/** Writes the configuration files. The user's own receivers, if given, get no alerts that they did not ask for. */
-export async function prepareDemo(
-  options: LocalOptions,
-  nodes: readonly LocalNode[],
-  machine: string | undefined,
-): Promise<Demo> {
-  const write = (name: string, text: string): string => {
-    writeFileSync(join(options.dataPath, name), text);
-    return join(options.dataPath, name);
-  };
-  const hasAlerts =
-    options.alertmanagerConfigFile === undefined &&
-    !isGiven(options, 'alertmanager.config.file', 'TORCHRING_ALERTMANAGER_CONFIG_FILE');
-  const ruleFiles = hasAlerts ? [...shippedRules, write('demonstration.rules.yml', demoRules)] : [];
-  const rules = ruleFiles.map((path) => `  - ${JSON.stringify(path)}\n`).join('');
-  write('prometheus.yml', selfScrapeConfig(nodes, machine) + (hasAlerts ? `\nrule_files:\n${rules}` : ''));
-  const home = isGiven(options, 'web.dashboards.home', 'TORCHRING_WEB_DASHBOARDS_HOME')
-    ? []
-    : [`--web.dashboards.home=${machine === undefined ? 'torchring-cluster' : 'torchring-machine'}`];
-  const alertmanagerConfigFile = hasAlerts
-    ? write('demonstration.alertmanager.yml', alertmanagerConfig(await startReceiver()))
-    : options.alertmanagerConfigFile;
-  const extraArguments = [...home, ...options.extraArguments];
-  return { options: { ...options, alertmanagerConfigFile, extraArguments }, hasAlerts };
-}
 
 const silenceAuthor = 'torchring local';
 const silenceMs = 24 * 3_600_000;

@@ -1,14 +1,24 @@
 /** Where the nodes of a local cluster listen and keep their data: everything follows from the base port and the folder. */
+
 import { join } from 'node:path';
+import { environmentName } from '../../../node/index.ts';
 import { generatedSecretFile } from './secret.ts';
+
+export interface AppTarget {
+  readonly job: string;
+  readonly address: string;
+  readonly labels: Readonly<Record<string, string>>;
+}
 
 export interface LocalOptions {
   readonly nodes: number;
   readonly basePort: number;
   readonly dataPath: string;
-  /** The user's own configuration; undefined for the built-in one that scrapes the cluster itself. */
+  /** The user's own configuration; undefined for the one in `dataPath`. */
   readonly configFile: string | undefined;
   readonly alertmanagerConfigFile: string | undefined;
+  readonly scrape?: readonly AppTarget[];
+  readonly notify?: readonly string[];
   /** Further arguments for every node, as given. */
   readonly extraArguments: readonly string[];
 }
@@ -51,6 +61,32 @@ export const peerPorts = ({ grpcPort, httpPort }: LocalNode): readonly [number, 
 /** A secret from the environment takes precedence over the generated one, as one among the extra arguments does. */
 const secretFile = (options: LocalOptions): string =>
   process.env['TORCHRING_CLUSTER_SECRET_FILE'] || generatedSecretFile(options.dataPath);
+
+/** Whether the user has set a flag of the nodes, in any way. */
+export const isGiven = ({ extraArguments }: LocalOptions, flag: string): boolean =>
+  Boolean(process.env[environmentName(flag)]) ||
+  extraArguments.some((word) => [`--${flag}`, `--no-${flag}`].includes(word.split('=')[0] ?? ''));
+
+/** The flags that make a local cluster convenient, less those that the user has set. */
+export function defaultFlags(options: LocalOptions, hasMachine: boolean): string[] {
+  const isLoopback = !options.extraArguments.some((word) =>
+    /^--(web|alertmanager)\.listen-address(?!=(127\.0\.0\.1:|localhost:|$))/.test(word),
+  );
+  const storesReceivers =
+    isLoopback &&
+    options.alertmanagerConfigFile !== undefined &&
+    !isGiven(options, 'alertmanager.teams.enable');
+  // Only a sole user may point a receiver at this machine.
+  const hosts = isGiven(options, 'web.access.file') ? '*' : '*,127.0.0.0/8,::1';
+  return [
+    'config.auto-reload',
+    'config.auto-reload-interval=2s',
+    ...(options.configFile === undefined
+      ? [`web.dashboards.home=torchring-${hasMachine ? 'machine' : 'cluster'}`]
+      : []),
+    ...(storesReceivers ? ['alertmanager.teams.enable', `alertmanager.teams.allowed-host=${hosts}`] : []),
+  ].flatMap((flag) => (isGiven(options, flag.split('=')[0] ?? '') ? [] : `--${flag}`));
+}
 
 /** The arguments of `torchring` that start one of them. */
 export function nodeArguments(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): string[] {

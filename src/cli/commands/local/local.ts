@@ -3,14 +3,17 @@
  * newcomer needs and stays in the foreground; Ctrl-C stops all nodes. A node that dies is not started again: the
  * command to do so is printed, so that one can watch the others cope.
  */
-import { mkdirSync } from 'node:fs';
+
+import { existsSync, mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { systemClock } from '../../../lib/base/index.ts';
-import { addDemoSilence, prepareDemo } from './demo.ts';
-import { type LocalOptions, localNodes } from './layout.ts';
+import { errorText, systemClock } from '../../../lib/base/index.ts';
+import { addDemoSilence } from './demo.ts';
+import { demoFile, keepFiles } from './files.ts';
+import { defaultFlags, type LocalOptions, localNodes } from './layout.ts';
 import { startMachineExporter } from './machine.ts';
 import { portProblem } from './ports.ts';
 import { exitOf, lastWords, program, type RunningNode, startNode, stopAll } from './processes.ts';
+import { reportReloads } from './reloads.ts';
 import { ensureSecretFile } from './secret.ts';
 import { exampleQuery, lookAtCluster, type Readiness, targetsText, waitUntilReady } from './wait.ts';
 
@@ -49,7 +52,7 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
   if (options.extraArguments.includes('--shadow')) print('Shadow mode: nothing is sent out.\n');
   if (isSecured && options.configFile === undefined)
     print(
-      'The built-in job "torchring" has no credentials, so its targets are down. Use --config.file to scrape the nodes.\n',
+      'The built-in job "torchring" has no credentials, so its targets are down. Add them in prometheus.yml.\n',
     );
   print(isSecured ? 'Query any node, with a token or password:' : 'Query any node:');
   const server = isSecured ? `-u NAME:SECRET ${host}` : 'localhost';
@@ -57,6 +60,8 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
   print('');
   print(`Data and logs   ${options.dataPath}`);
   print(`Configuration   ${options.configFile ?? join(options.dataPath, 'prometheus.yml')}`);
+  if (options.configFile === undefined) print(`Rules           ${join(options.dataPath, 'rules')}`);
+  if (options.alertmanagerConfigFile) print(`Receivers       ${options.alertmanagerConfigFile}`);
   print('Stop            Ctrl-C (the data is kept)');
   print('');
 }
@@ -79,24 +84,45 @@ function onRefused(running: readonly RunningNode[], run: (one: RunningNode) => v
   }
 }
 
+/** Writes the files, and returns the options to start the nodes with. Undefined after a reported failure. */
+function prepare(given: LocalOptions, machine: string | undefined): LocalOptions | undefined {
+  try {
+    const { alertmanagerConfigFile, notes } = keepFiles(given, machine);
+    for (const note of notes) print(`Note: ${note}.`);
+    if (machine !== undefined && given.configFile !== undefined)
+      print(`To monitor this machine, scrape ${machine} as the job "node".`);
+    const options = { ...given, alertmanagerConfigFile };
+    return {
+      ...options,
+      extraArguments: [...defaultFlags(options, machine !== undefined), ...given.extraArguments],
+    };
+  } catch (error) {
+    process.stderr.write(`torchring: ${errorText(error)}\n`);
+    return undefined;
+  }
+}
+
 /** Resolves with the exit code once the cluster has been stopped by a signal, or could not start. */
 export async function runLocal(given: LocalOptions): Promise<number> {
   // Absolute, so that what is printed works in any folder.
-  const options = { ...given, dataPath: resolve(given.dataPath) };
-  const nodes = localNodes(options);
+  const located = { ...given, dataPath: resolve(given.dataPath) };
+  const nodes = localNodes(located);
   const problem = await portProblem(nodes);
   if (problem !== undefined) {
     process.stderr.write(`torchring: ${problem}\n`);
     return exitRefused;
   }
-  mkdirSync(options.dataPath, { recursive: true });
-  ensureSecretFile(options.dataPath);
-  const machine = options.configFile === undefined ? await startMachineExporter(program, options) : undefined;
-  const demo =
-    options.configFile === undefined ? await prepareDemo(options, nodes, machine?.address) : undefined;
+  mkdirSync(located.dataPath, { recursive: true });
+  ensureSecretFile(located.dataPath);
+  const machine = await startMachineExporter(program, located);
+  const options = prepare(located, machine?.address);
+  if (options === undefined) {
+    await stopAll(machine === undefined ? [] : [machine]);
+    return exitRefused;
+  }
   print(`Starting ${nodes.length} nodes ...`);
   const stop = new AbortController();
-  const running = nodes.map((node) => startNode(node, nodes, demo?.options ?? options));
+  const running = nodes.map((node) => startNode(node, nodes, options));
   const processes = machine === undefined ? running : [...running, machine];
   const stopped = new Promise<void>((resolve) => {
     // Not `once`: on a terminal, Ctrl-C reaches the whole process group, and arrives again through the launcher.
@@ -129,8 +155,10 @@ export async function runLocal(given: LocalOptions): Promise<number> {
     await stopAll(processes);
     return exitRefused;
   }
-  if (seen?.leader !== undefined && demo?.hasAlerts && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
+  const isDemo = options.configFile === undefined && existsSync(join(options.dataPath, demoFile));
+  if (seen?.leader !== undefined && isDemo && nodes[0] !== undefined) await addDemoSilence(nodes[0]);
   if (seen !== undefined) printWelcome(running, seen, options);
+  if (seen?.leader !== undefined) void reportReloads(nodes, print, stop.signal);
   await Promise.race([stopped, allGone]);
   const onItsOwn = !stop.signal.aborted;
   stop.abort();

@@ -1,6 +1,6 @@
 /** Starts and stops the node processes of a local cluster. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, openSync, readFileSync } from 'node:fs';
+import { mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { parentVariable } from '../../../../bin/launcher.mjs';
 import { systemClock } from '../../../lib/base/index.ts';
@@ -35,6 +35,9 @@ export function startNode(
     stdio: ['ignore', log, log],
     env,
   });
+  const pidFile = `${node.dataPath}.pid`;
+  writeFileSync(pidFile, `${child.pid}\n`);
+  child.once('exit', () => rmSync(pidFile, { force: true }));
   return { node, child, arguments_ };
 }
 
@@ -49,9 +52,10 @@ export function exitOf(child: ChildProcess): Promise<string> {
 
 /** The reason for a node's exit, from the end of its log. */
 export function lastWords({ node }: RunningNode): string {
-  const prefix = 'torchring: ';
-  const line = readFileSync(node.logFile, 'utf8').trimEnd().split('\n').at(-1) ?? '';
-  return line.startsWith(prefix) ? line.slice(prefix.length) : `see ${node.logFile}`;
+  const lines = readFileSync(node.logFile, 'utf8').trimEnd().split('\n');
+  const from = lines.findLastIndex((line) => /^(torchring: |\{|time=)/.test(line));
+  const [, reason] = /^torchring: (.*)/s.exec(lines.slice(from).join('\n')) ?? [];
+  return reason ?? `see ${node.logFile}`;
 }
 
 export async function stopAll(running: readonly { readonly child: ChildProcess }[]): Promise<void> {

@@ -26,7 +26,7 @@ export interface Readiness {
 /** The query that a newcomer is shown. */
 export const exampleQuery = 'sum by (job) (rate(process_cpu_seconds_total[1m]))';
 
-async function getJson(url: string): Promise<unknown> {
+export async function getJson(url: string): Promise<unknown> {
   const response = await fetch(url, { signal: AbortSignal.timeout(requestTimeoutMs) });
   return response.json();
 }
@@ -136,7 +136,7 @@ export function targetsText({
 
 interface Wait {
   readonly nodeCount: number;
-  /** How long after the start to also wait for all targets to be up. */
+  /** How long after the start to also wait for all targets to be scraped. */
   readonly targetsDeadlineMs: number;
   readonly look: () => Promise<Readiness>;
   readonly report: (text: string) => void;
@@ -152,7 +152,7 @@ export async function waitUntilReady(wait: Wait): Promise<Readiness | undefined>
     const seen = await wait.look();
     if (seen.ready === nodeCount && seen.securedScheme !== undefined) return seen;
     const waitedMs = clock.monotonicMs() - startedMs;
-    const isScraped = seen.targetsUp > 0 && seen.targetsUp === seen.targets && seen.hasExample;
+    const isScraped = seen.targetsUp > 0 && seen.targetsUnknown === 0 && seen.hasExample;
     const isReady = seen.ready === nodeCount && seen.leader !== undefined;
     if (isReady && (isScraped || waitedMs > wait.targetsDeadlineMs)) return seen;
     if (waitedMs < reportMs) continue;

@@ -21,6 +21,7 @@ export function register(program: Command, cli: Cli, run: typeof start = start):
   const node = program
     .command('node')
     .description('Run a node, alone or as part of a cluster')
+    .addHelpText('before', examples)
     .addHelpText('after', nodeNotes);
   for (const [key, spec] of Object.entries(flagTable) as [keyof NodeFlags, FlagSpec<unknown>][]) {
     const initial = spec.value === undefined ? '' : flagText(key, spec.initial as NodeFlags[typeof key]);
@@ -53,6 +54,26 @@ function isReadable(path: string): boolean {
     return false;
   }
 }
+
+const examples = `One machine:
+  torchring node --config.file=prometheus.yml --alertmanager.config.file=alertmanager.yml
+
+Three machines, each with the same files and this command:
+  torchring node --config.file=prometheus.yml --alertmanager.config.file=alertmanager.yml \\
+    --cluster.expect=3 --cluster.join=host-a --cluster.join=host-b --cluster.join=host-c \\
+    --cluster.secret-file=secret
+
+The flags that most clusters need:
+  --config.file               What to scrape, and the rule files
+  --alertmanager.config.file  Who is notified
+  --storage.tsdb.path         The data directory
+  --web.external-url          The address that notifications link to
+  --cluster.expect            The number of nodes that the first start waits for
+  --cluster.join              The other nodes; a node may list itself too
+  --cluster.secret-file       A shared secret: openssl rand -hex 32 > secret
+
+"torchring local --scrape=HOST:PORT --notify=URL" writes both files for you.
+`;
 
 const nodeNotes =
   '\nEvery flag has an environment variable, such as TORCHRING_CLUSTER_JOIN for --cluster.join; separate values with\ncommas. The command line takes precedence. Other Prometheus flags are accepted and have no effect.\n';

@@ -1,15 +1,18 @@
 /** The subcommands and options of `torchring query`. */
+
 import type { Command } from 'commander';
 import type { QueriedNode } from '../../client/api_client.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
 import { type ExplainArguments, explainQuery } from './explain.ts';
+import { registerResults } from './results.ts';
 
 type ExplainValues = QueriedNodeValues & Omit<ExplainArguments, 'expr' | keyof QueriedNode>;
 
 export function register(program: Command, cli: Cli): void {
   const parent = program.command('query').description('Query a running node');
+  registerResults(parent, cli);
   addNodeCommand(parent, 'explain', 'Run a query and show its plan, with statistics per operator and node')
     .argument('<expr>', 'a PromQL expression')
     .option('--time <time>', 'Evaluation time of an instant query; default: now.')

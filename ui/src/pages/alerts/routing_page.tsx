@@ -54,7 +54,11 @@ function OwnReceivers() {
         <TeamCard />
       </Suspense>
     );
-  return seesAll ? null : (
+  return seesAll ? (
+    <p className="muted">
+      To add receivers here, start the nodes with <code>--alertmanager.teams.enable</code>.
+    </p>
+  ) : (
     <Notice tone="info" title="Teams cannot add their own receivers on this cluster">
       An admin can allow it with <code>--alertmanager.teams.enable</code>.
     </Notice>

@@ -133,7 +133,7 @@ export function plotOptions(
         ...axis,
         size: 28,
         space: (_plot, _axis, min, max, width) =>
-          width < 400 && max - min > 240 && max - min < 86_400 ? 50 : 80,
+          width < 400 && max - min > 0.6 * width && max - min < 86_400 ? 50 : 80,
         values: (_, ticks, _axis, _space, increment) => ticks.map((tick) => timeLabel(tick, increment, zone)),
       },
       {

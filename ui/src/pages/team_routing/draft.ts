@@ -1,4 +1,6 @@
 /** Changes one receiver of a team's configuration, and keeps whatever the form does not show. */
+import { linkedSettings } from '../../../../src/alerts/alertmanager/notifiers/linked_messages.ts';
+
 export type Settings = Record<string, unknown>;
 export type Receiver = { name: string } & { [list: `${string}_configs`]: Settings[] | null };
 
@@ -94,11 +96,13 @@ export function simpleRoute(config: Config, name: string): Route | undefined {
 export const matchersText = (route: Route | undefined) =>
   route?.matchers?.map((text) => text.replace(/^\{(.*)\}$/s, '$1')).join(', ');
 
+export const newSettings = (kind: Kind): Settings => ({ send_resolved: true, ...linkedSettings[kind] });
+
 /** The first receiver is the default, so that no alert of the team is left without one. */
 export const newDraft = (config: Config | undefined): Draft => ({
   name: '',
   kind: 'webhook',
-  settings: { send_resolved: true },
+  settings: newSettings('webhook'),
   matchers: config && '',
 });
 

@@ -2,8 +2,17 @@ import { Button, Checkbox, Group, SegmentedControl, Stack, Textarea, TextInput }
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type FormEvent, useState } from 'react';
 import { Notice } from '../../components/feedback.tsx';
-import { type Config, type Draft, type Field, type Kind, kinds, newDraft, withReceiver } from './draft.ts';
-import { saveConfig, type Team, testReceiver } from './requests.ts';
+import {
+  type Config,
+  type Draft,
+  type Field,
+  type Kind,
+  kinds,
+  newDraft,
+  newSettings,
+  withReceiver,
+} from './draft.ts';
+import { saveConfig, type Team, testReceiver, wholeCluster } from './requests.ts';
 
 interface Props {
   team: Team;
@@ -106,7 +115,7 @@ export function ReceiverForm({ team, original, onClose }: Props & { original?: D
         aria-label="Integration"
         data={Object.entries(kinds).map(([value, { label }]) => ({ value, label }))}
         value={kind}
-        onChange={(one) => change({ kind: one as Kind, settings: storedOf(one) ?? { send_resolved: true } })}
+        onChange={(one) => change({ kind: one as Kind, settings: storedOf(one) ?? newSettings(one as Kind) })}
       />
       {kinds[kind].fields.map((field) => (
         <Setting
@@ -118,7 +127,11 @@ export function ReceiverForm({ team, original, onClose }: Props & { original?: D
           onChange={(value) => set(field.name, value)}
         />
       ))}
-      <p className="muted">Allowed hosts: {team.allowedHosts.join(', ') || 'none yet; ask your admin'}</p>
+      <p className="muted">
+        Allowed hosts:{' '}
+        {team.allowedHosts.map((host) => (host === '*' ? 'any public name' : host)).join(', ') ||
+          'none yet; ask your admin'}
+      </p>
       {kind === 'email' && checkbox('require_tls', 'Require TLS', true)}
       {checkbox('send_resolved', 'Notify when alerts resolve', kind === 'webhook' || kind === 'pagerduty')}
       {draft.matchers !== undefined && (
@@ -132,7 +145,11 @@ export function ReceiverForm({ team, original, onClose }: Props & { original?: D
           onChange={(event) => change({ matchers: event.target.value })}
         />
       )}
-      {!config && <p className="muted">The first receiver gets all alerts with {team.selectors}.</p>}
+      {!config && (
+        <p className="muted">
+          The first receiver gets all alerts{team.id !== wholeCluster && ` with ${team.selectors}`}.
+        </p>
+      )}
       {kind === 'pagerduty' && <p className="muted">A test opens an incident. Resolve it in PagerDuty.</p>}
       {test.isSuccess && <Notice tone="good" title="The test notification was delivered" />}
       <Failure title="The test failed" error={test.error} />

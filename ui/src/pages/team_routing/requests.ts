@@ -1,5 +1,10 @@
 /** The requests for one team's Alertmanager configuration. */
+
 import { parse } from 'yaml';
+import {
+  linkedTemplateFile,
+  linkedTemplates,
+} from '../../../../src/alerts/alertmanager/notifiers/linked_messages.ts';
 import {
   type Envelope,
   encodeParams,
@@ -29,6 +34,9 @@ export interface Team {
   stored?: Files & { config: Config; version: string | null };
 }
 
+/** The configuration of admins and sole users, which gets every alert. */
+export const wholeCluster = 'cluster:all';
+
 const pathOf = ({ id }: Team) => `mimir/api/v1/alerts?${encodeParams({ team: id })}`;
 
 export async function loadTeam(tenant: string | undefined, id: string): Promise<Teams & { team?: Team }> {
@@ -48,10 +56,11 @@ const ifUnchanged = ({ tenant, stored }: Team) => ({
   ...(stored ? stored.version && { 'if-match': stored.version } : { 'if-none-match': '*' }),
 });
 
-const filesOf = ({ stored }: Team, config: Config | string): Files => ({
-  alertmanager_config: typeof config === 'string' ? config : JSON.stringify(config),
-  template_files: stored?.template_files ?? {},
-});
+function filesOf({ stored }: Team, config: Config | string): Files {
+  const text = typeof config === 'string' ? config : JSON.stringify(config);
+  const linked = /template \\?"torchring\./.test(text) && { [linkedTemplateFile]: linkedTemplates };
+  return { alertmanager_config: text, template_files: { ...linked, ...stored?.template_files } };
+}
 
 export const saveConfig = (team: Team, config: Config | string) =>
   postJson(pathOf(team), filesOf(team, config), ifUnchanged(team));

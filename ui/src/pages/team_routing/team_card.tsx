@@ -19,7 +19,7 @@ import {
   withoutReceiver,
 } from './draft.ts';
 import { Failure, ReceiverForm, YamlForm } from './forms.tsx';
-import { deleteConfig, loadTeam, saveConfig, type Team, testReceiver } from './requests.ts';
+import { deleteConfig, loadTeam, saveConfig, type Team, testReceiver, wholeCluster } from './requests.ts';
 
 export default function TeamCard() {
   const tenant = useParam('tenant')[0] || undefined;
@@ -43,7 +43,13 @@ export default function TeamCard() {
     </>
   );
   return (
-    <Card title={`Receivers of ${chosen?.id ?? 'teams'}`} aside={choice} padded>
+    <Card
+      title={
+        chosen?.id === wholeCluster ? 'Receivers of all alerts' : `Receivers of ${chosen?.id ?? 'teams'}`
+      }
+      aside={choice}
+      padded
+    >
       <Loaded query={query} what="the receivers">
         {({ team, continues }) =>
           team ? (
@@ -75,8 +81,15 @@ function Receivers({ team, continues }: { team: Team; continues: boolean }) {
   return (
     <Stack gap="sm">
       <p className="muted">
-        {config ? 'These receivers get' : 'Add a receiver to get'} the alerts with{' '}
-        <code>{team.selectors}</code>, {continues ? 'in addition to' : 'instead of'} the cluster's main route.
+        {config ? 'These receivers get' : 'Add a receiver to get'}{' '}
+        {team.id === wholeCluster ? (
+          'every alert'
+        ) : (
+          <>
+            the alerts with <code>{team.selectors}</code>
+          </>
+        )}
+        , {continues || team.id === wholeCluster ? 'in addition to' : 'instead of'} the cluster's main route.
       </p>
       {config?.receivers.map((receiver) => (
         <ReceiverRow

@@ -133,7 +133,8 @@ function plotOptions(
       {
         ...axis,
         size: 22,
-        space: (_plot, _axis, min, max) => (max - min < 240_000 ? 64 : 48),
+        // Ticks less than a minute apart have seconds in their labels.
+        space: (_plot, _axis, min, max, width) => ((48 * (max - min)) / width <= 30_000 ? 72 : 48),
         values: (_, ticks, _axis, _space, step) => ticks.map((tick) => timeLabel(tick, step, zone)),
       },
       ...chart.axes.map((one) => ({ ...axis, size: axisSize, space: 28, ...one })),

@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { parse } from 'yaml';
+import { diskFiles, loadConfig } from '../../../node/index.ts';
+import { parseNotify, parseScrape } from './additions.ts';
+import { demoFile, keepFiles } from './files.ts';
+import { defaultFlags, type LocalOptions, localNodes, selfScrapeConfig } from './layout.ts';
+
+function directory(context: TestContext) {
+  const dataPath = mkdtempSync(join(tmpdir(), 'torchring-files-'));
+  context.after(() => rmSync(dataPath, { recursive: true }));
+  const options = {
+    nodes: 3,
+    basePort: 9090,
+    dataPath,
+    configFile: undefined,
+    alertmanagerConfigFile: undefined,
+    extraArguments: [],
+  };
+  const at = (name: string) => join(dataPath, name);
+  const read = (name: string) => readFileSync(at(name), 'utf8');
+  return {
+    options,
+    at,
+    read,
+    start: (more: Partial<LocalOptions> = {}) => keepFiles({ ...options, ...more }, '127.0.0.1:9098'),
+    edit: (name: string, from: string, to: string) => writeFileSync(at(name), read(name).replace(from, to)),
+  };
+}
+
+test('--scrape and --notify are added once, and end the demonstration', async (context) => {
+  const { start, read, at } = directory(context);
+  start();
+  assert.ok(existsSync(at(demoFile)));
+  const scrape = ['8080', 'http://[::1]:81/metrics', 'shop=https://shop.test/m?a=01'].map(parseScrape);
+  const notify = ['https://hooks.slack.com/services/T/B/x', 'http://pager.test/#a'];
+  for (const flags of [{ scrape, notify }, { scrape, notify }, {}]) start(flags);
+  assert.deepEqual(parse(read('prometheus.yml'), { schema: 'failsafe' }).scrape_configs.slice(2), [
+    { job_name: 'app', static_configs: [{ targets: ['localhost:8080'] }, { targets: ['[::1]:81'] }] },
+    {
+      job_name: 'shop',
+      static_configs: [
+        { targets: ['shop.test'], labels: { __scheme__: 'https', __metrics_path__: '/m', __param_a: '01' } },
+      ],
+    },
+  ]);
+  const [{ slack_configs, webhook_configs }] = parse(read('alertmanager.yml')).receivers;
+  assert.deepEqual(
+    [...slack_configs, ...webhook_configs].map((one) => one.api_url ?? one.url),
+    notify,
+  );
+  assert.equal(statSync(at('alertmanager.yml')).mode & 0o077, 0);
+  const config = await loadConfig(
+    { prometheus: at('prometheus.yml'), alertmanager: at('alertmanager.yml') },
+    diskFiles,
+  );
+  assert.deepEqual(config.notYetEffective, []);
+  assert.deepEqual(
+    config.ruleGroups.map(({ name }) => name),
+    ['apps', 'hosts', 'torchring'],
+  );
+});
+
+test('edits and deletions survive a start, and unedited files follow the flags', (context) => {
+  const { start, read, at, edit } = directory(context);
+  start();
+  edit('prometheus.yml', '5s', '9s # mine\n  external_labels: {v: 1.10}');
+  edit('rules/hosts.yml', '2m', '7m');
+  edit('targets/node.yml', '9098', '9100');
+  rmSync(at('rules/torchring.yml'));
+  const { notes } = start({ nodes: 1, scrape: [parseScrape('a:1')] });
+  assert.match(read('prometheus.yml'), /9s # mine\n {2}external_labels: \{v: 1.10\}.*\[a:1\]/s);
+  assert.match(read('rules/hosts.yml'), /for: 7m/);
+  assert.match(read('targets/torchring.yml'), /\[localhost:9090\]/);
+  assert.match(String(notes), /node.yml has your edits, and does not list 127.0.0.1:9098$/);
+  assert.ok(!existsSync(at('rules/torchring.yml')));
+});
+
+test('the file of an earlier release is replaced only if it has no edit', (context) => {
+  const { start, read, at, options } = directory(context);
+  const old = `${selfScrapeConfig(localNodes(options), '127.0.0.1:9098')}\nrule_files:\n  - "/x/deploy/rules/hosts.yml"\n`;
+  for (const text of [old, old.replace('9290', '8080'), `${old}  - mine.yml\n`]) {
+    writeFileSync(at('prometheus.yml'), text);
+    start();
+    assert.equal(read('prometheus.yml') === text, text !== old);
+  }
+});
+
+test("the user's own receivers get the shipped alerts, and a flag without effect is refused", (context) => {
+  const { start, at } = directory(context);
+  assert.equal(start({ alertmanagerConfigFile: 'mine.yml' }).alertmanagerConfigFile, 'mine.yml');
+  assert.deepEqual([existsSync(at('rules/hosts.yml')), existsSync(at(demoFile))], [true, false]);
+  assert.throws(
+    () => start({ alertmanagerConfigFile: 'a', notify: ['http://a'] }),
+    /add the receiver to that file/,
+  );
+  assert.throws(
+    () => start({ configFile: 'a', scrape: [parseScrape('a:1')] }),
+    /add the target to that file/,
+  );
+  assert.throws(() => start({ scrape: ['a:1', 'a:1/other'].map(parseScrape) }), /a:1 with another URL/);
+  for (const text of ['', 'a:1,b:2', 'ftp://a', 'a:99999', 'http://u:p@a'])
+    assert.throws(() => parseScrape(text));
+  assert.throws(() => parseNotify('localhost:8081'), /http:\/\//);
+});
+
+test('stored receivers are on only on loopback, and reach this machine only for a sole user', (context) => {
+  const { options } = directory(context);
+  const flags = (...extraArguments: string[]) =>
+    defaultFlags({ ...options, alertmanagerConfigFile: 'a', extraArguments }, true).join(' ');
+  assert.match(flags(), /teams.enable .*127.0.0.0/);
+  assert.match(flags('--web.access.file=a'), /allowed-host=\*$/);
+  for (const flag of ['--web.listen-address=:9090', '--no-alertmanager.teams.enable'])
+    assert.doesNotMatch(flags(flag), /teams/);
+});
