@@ -49,6 +49,7 @@ export {
   notificationLogVersion,
   type Outcome,
 } from './notification_log.ts';
+export { truncateCharacters } from './notifiers/encoding.ts';
 export { linkedSettings, linkedTemplateFile, linkedTemplates } from './notifiers/linked_messages.ts';
 export { Notifiers, type NotifiersDeps, type NotifyPeers, type Retries } from './notifiers/notifiers.ts';
 export { createPostClient, type PostClient } from './notifiers/post_client.ts';

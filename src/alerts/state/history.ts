@@ -3,12 +3,18 @@
 import type { ClusterParts } from '../../cluster/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
-import { isShadowed, type NotifyFailure, type NotifyRequest } from '../alertmanager/index.ts';
+import {
+  isShadowed,
+  type NotifyFailure,
+  type NotifyRequest,
+  truncateCharacters,
+} from '../alertmanager/index.ts';
 import { EntryQueue } from './entry_queue.ts';
 import { putJson, readJson } from './replication.ts';
 
 const shownAlertsMax = 5;
 const fingerprintsMax = 1_000;
+const summaryLengthMax = 200;
 const errorLengthMax = 1_000;
 
 type Status = 'firing' | 'resolved';
@@ -33,6 +39,7 @@ export interface HistoryRecord {
     readonly fingerprint: string;
     readonly labels: LabelSet;
     readonly status: Status;
+    readonly summary?: string;
   }[];
 }
 
@@ -89,11 +96,15 @@ export class NotificationHistory {
       node: this.#cluster.nodeId,
       firing,
       resolved: alerts.length - firing,
-      alerts: alerts.slice(0, shownAlertsMax).map(({ fingerprint, labels, endsAtMs }) => ({
-        fingerprint,
-        labels,
-        status: endsAtMs === undefined ? 'firing' : 'resolved',
-      })),
+      alerts: alerts
+        .slice(0, shownAlertsMax)
+        .map(({ fingerprint, labels, annotations: { summary }, endsAtMs }) => ({
+          fingerprint,
+          labels,
+          status: endsAtMs === undefined ? 'firing' : 'resolved',
+          ...(summary &&
+            endsAtMs === undefined && { summary: truncateCharacters(summary, summaryLengthMax) }),
+        })),
       fingerprints: alerts.slice(0, fingerprintsMax).map(({ fingerprint }) => fingerprint),
     };
     await this.#queue

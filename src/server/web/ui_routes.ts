@@ -9,6 +9,7 @@ type Api = 'prometheus' | 'alertmanager';
 
 const alertingPages = [
   'alerts',
+  'alert',
   'silences',
   'notifications',
   'routing',

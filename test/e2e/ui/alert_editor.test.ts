@@ -183,7 +183,7 @@ describe('the path of an alert', { skip: withoutBrowser }, () => {
     await settle('acknowledge');
     await page.keyboard.press('Enter');
     await see('Acknowledged by on-call');
-    await press('Details');
+    await follow('Open');
     await see(/State in this range: firing for (\dm)?\d+s/);
     await page.getByRole('link', { name: 'Checkout', exact: true }).waitFor();
     await settle('acknowledged');
@@ -211,7 +211,7 @@ describe('the path of an alert', { skip: withoutBrowser }, () => {
 
   test('an alert leads to its scrape error and its runbook, and a rule from a file to YAML', async () => {
     await page.goto(`${url}/alerts?filter=TargetDown`);
-    await press('Details');
+    await follow('Open');
     await see(/HTTP status 503/);
     await settle('links');
     await follow('docs/troubleshoot/nodes.md#no-leader');

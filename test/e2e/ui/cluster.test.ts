@@ -18,6 +18,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     scope.getByText(text).filter({ visible: true }).first().waitFor();
   const press = (name: string, scope: Page | Locator = page) =>
     scope.getByRole('button', { name, exact: true }).first().click();
+  const openAlert = () => page.getByRole('link', { name: 'Open', exact: true }).first().click();
   const dialog = () => page.getByRole('dialog');
   const param = (name: string) => new URL(page.url()).searchParams.get(name);
   const assertAccessible = async () => assert.deepEqual(await accessibilityFindings(page), []);
@@ -171,10 +172,10 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     for (const base of [externalURL, demo.alertmanagerUrl]) {
       await page.goto(`${base}/#/alerts?receiver=on-call`);
       await see('on-call: notified');
-      assert.equal(await page.getByRole('button', { name: 'Details' }).count(), 1);
+      assert.equal(await page.getByRole('link', { name: 'Open', exact: true }).count(), 1);
     }
-    await press('Details');
-    await see(/^delivered$/, dialog());
+    await openAlert();
+    await see('Notified on-call (webhook)');
     await assertAccessible();
     await page.getByRole('link', { name: 'Show its route' }).click();
     await see(/^Routed to on-call$/);
@@ -185,7 +186,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     );
     await see('Matches 2 firing alerts');
     await open('/alerts', { filter: 'HighLoad' });
-    await press('Details');
+    await openAlert();
     await see('The condition must hold for 1h');
     await open('/notifications', { state: 'failed' });
     await see(/\b403\b/);
@@ -196,7 +197,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await press('Silence');
     assert.doesNotMatch(param('new') ?? 'region', /region/);
     await page.keyboard.press('Escape');
-    await press('Details');
+    await openAlert();
     await page.getByRole('link', { name: 'Show its route' }).click();
     assert.match(param('labels') ?? '', /region="eu-west"/);
   });
@@ -239,7 +240,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await page.getByLabel('Comment').fill('Resizing the disk');
     await press('Create silence');
     await see(/^silenced$/, page.locator('.list-row'));
-    await press('Details');
+    await openAlert();
     await page.getByRole('link', { name: 'Silenced' }).click();
     await see('silences 1 alert');
     const [created] = await silences();
@@ -268,9 +269,10 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
       failOnStatusCode: true,
     });
     await open('/alerts', { filter: 'Markup' });
-    await press('Details');
-    await see(markup, dialog());
-    await see('javascript:alert(2)', dialog());
+    await openAlert();
+    await see('Labels and rule');
+    await see(markup);
+    await see('javascript:alert(2)');
     assert.equal(await page.locator('img[src=x], a[href^=javascript]').count(), 0);
   });
 

@@ -145,6 +145,8 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
       await page.goto(`${url}/alerts`);
       await see('Checkouts fail');
       await settle(`${user}-alerts`);
+      await follow('Open');
+      await seeCause();
       await follow('What changed?');
       const first = await seeCause();
       await see(/Rate rose from 0\.2\d*\/s to [5-7]/, first);
@@ -289,7 +291,7 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
     await seeCause();
     assert.equal(await page.getByText('vault').count(), 0);
     await page.goto(`${url}/alerts`);
-    await press('Details');
+    await follow('Open');
     await see('Has it paged?');
     await page.getByRole('link', { name: 'Show its route' }).click();
     await see(/^Routed to/);

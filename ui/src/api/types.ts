@@ -130,6 +130,24 @@ export interface AlertDeliveries {
   deliveries: Delivery[];
 }
 
+export interface Notification {
+  id: string;
+  time: string;
+  receiver: string;
+  integration: string;
+  index: number;
+  groupKey: string;
+  groupLabels: Labels;
+  reason: string;
+  outcome: 'delivered' | 'failed' | 'not_sent';
+  error?: string;
+  node: string;
+  firing: number;
+  resolved: number;
+  /** Only the first few. */
+  alerts: { fingerprint: string; labels: Labels; status: string; summary?: string }[];
+}
+
 export interface Matcher {
   name: string;
   value: string;

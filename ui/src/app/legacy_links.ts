@@ -1,7 +1,13 @@
-/** Translates the URLs of Prometheus' and Alertmanager's UIs, which live on in notifications and bookmarks. */
+import { alertLink } from '../lib/alert_link.ts';
+import { parseFilter } from '../lib/matchers.ts';
+
+/** Translates the URLs of Prometheus, Alertmanager and earlier releases, which live on in notifications and bookmarks. */
 export function legacyRedirect(path: string, search: string, hash: string, home: string): string | undefined {
   if (hash.startsWith('#/')) return alertmanagerRoute(hash.slice(2));
   if (path === '/graph') return `/query${search}`;
+  const alert = path === '/alerts' && new URLSearchParams(search).get('alert');
+  if (alert)
+    return alertLink(Object.fromEntries(parseFilter(alert).matchers.map(({ name, value }) => [name, value])));
   return path === '/' ? home + search : undefined;
 }
 

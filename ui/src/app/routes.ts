@@ -61,6 +61,7 @@ const ExplorePage = lazy(() => import('../pages/explore/explore_page.tsx'));
 const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx'));
 const DashboardPage = lazy(() => import('../pages/dashboards/dashboard_page.tsx'));
 const AlertEditorPage = lazy(() => import('../pages/alert_editor/editor_page.tsx'));
+const AlertPage = lazy(() => import('../pages/alert/alert_page.tsx'));
 const RunbookPage = lazy(() => import('../pages/alerts/runbook_page.tsx'));
 
 const dashboards = {
@@ -156,6 +157,7 @@ export function routeOf(path: string): PageRoute | undefined {
   if (path.startsWith('/d/') && !isAlertmanagerOnly) return { ...dashboards, page: DashboardPage };
   if (path === '/alert-editor' && !isAlertmanagerOnly)
     return { path: '/rules', title: 'Alert editor', icon: Bell, page: AlertEditorPage };
+  if (path === '/alert') return { path: '/alerts', title: 'Alert', icon: Bell, page: AlertPage };
   if (path === '/runbook') return { path: '/alerts', title: 'Runbook', icon: Bell, page: RunbookPage };
   return sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
 }

@@ -120,3 +120,12 @@ export function selectorOf(match: string, label: string): string | undefined {
   const all = [...words.map(({ text }) => equals('__name__', text)), ...matchers];
   return all.length > 0 ? `{${formatMatchers(all)}}` : undefined;
 }
+
+export const isSubset = (part: Labels, whole: Labels) =>
+  Object.entries(part).every(([name, value]) => labelValue(whole, name) === value);
+
+export function oneOf(name: string, values: string[]): Matcher {
+  if (values.length === 1) return equals(name, values[0] ?? '');
+  const value = values.map((text) => text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
+  return { name, value, isEqual: true, isRegex: true };
+}

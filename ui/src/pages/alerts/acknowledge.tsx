@@ -1,9 +1,9 @@
-import { Button, Group, Modal, Stack, TextInput } from '@mantine/core';
+import { Button, type ButtonProps, Group, Modal, Stack, TextInput } from '@mantine/core';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
 import { alertmanagerPath, postJson } from '../../api/client.ts';
 import { useMay } from '../../api/session.ts';
-import type { RoutedAlert } from '../../api/types.ts';
+import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
 import { LabelChips } from '../../components/values.tsx';
 import { matchersOf } from '../../lib/matchers.ts';
@@ -13,32 +13,45 @@ import { useAuthor } from './use_author.ts';
 /** A forgotten incident pages again after this time. */
 const daysMax = 7;
 
-export function AcknowledgeButton({ alert: { state, routed } }: { alert: Alert }) {
-  const [opened, open] = useState<RoutedAlert>();
+/** With `current`, the alert's acknowledgement, it takes the alert over or adds a note. */
+export function AcknowledgeButton({
+  alert: { state, routed },
+  current,
+  ...style
+}: { alert: Alert; current?: Silence } & ButtonProps) {
+  const [opened, open] = useState<Omit<FormProps, 'close'>>();
+  const { name } = useAuthor();
   if (!useMay('responder') || !routed) return null;
+  const action = !current ? 'Acknowledge' : current.createdBy === name ? 'Add note' : 'Take over';
+  const close = () => open(undefined);
   return (
     <>
-      {state === 'firing' && (
-        <Button size="compact-sm" onClick={() => open(routed)}>
-          Acknowledge
+      {(state === 'firing' || current) && (
+        <Button size="compact-sm" {...style} onClick={() => open({ alert: routed, current, action })}>
+          {action}
         </Button>
       )}
-      {opened && (
-        <Modal opened onClose={() => open(undefined)} title="Acknowledge this alert" centered>
-          <Form alert={opened} close={() => open(undefined)} />
-        </Modal>
-      )}
+      {/* It stays mounted, or it could not return the focus. */}
+      <Modal
+        opened={opened !== undefined}
+        onClose={close}
+        title={current ? action : 'Acknowledge this alert'}
+        centered
+      >
+        {opened && <Form {...opened} close={close} />}
+      </Modal>
     </>
   );
 }
 
-function Form({
-  alert: { labels, fingerprint, startsAt },
-  close,
-}: {
+interface FormProps {
   alert: RoutedAlert;
+  current?: Silence;
+  action: string;
   close: () => void;
-}) {
+}
+
+function Form({ alert: { labels, fingerprint, startsAt }, current, action, close }: FormProps) {
   const author = useAuthor();
   const client = useQueryClient();
   const [createdBy, setCreatedBy] = useState(author.name);
@@ -48,7 +61,9 @@ function Form({
       postJson(`${alertmanagerPath}/silences`, {
         matchers: matchersOf(labels),
         // The server moves a past start to its own present, so the browser's clock cannot delay it.
-        startsAt,
+        // Since that differs from the start of `current`, it expires that one, which keeps its note.
+        startsAt: new Date(Date.parse(startsAt) - 86_400_000).toISOString(),
+        id: current?.id,
         endsAt: new Date(Date.now() + daysMax * 86_400_000).toISOString(),
         createdBy,
         comment: comment.trim(),
@@ -81,8 +96,9 @@ function Form({
         onChange={(event) => setCreatedBy(event.target.value)}
       />
       <TextInput
-        label="Comment"
-        placeholder="Optional"
+        label="Note"
+        required={action === 'Add note'}
+        placeholder="What you know, or will do"
         data-autofocus
         value={comment}
         onChange={(event) => setComment(event.target.value)}
@@ -95,7 +111,7 @@ function Form({
       <Group justify="end" gap="xs">
         <Button onClick={close}>Cancel</Button>
         <Button type="submit" variant="filled" loading={save.isPending}>
-          Acknowledge
+          {action}
         </Button>
       </Group>
     </Stack>

@@ -1,4 +1,5 @@
 import { Button } from '@mantine/core';
+import { Link } from 'wouter';
 import { useHasAlertmanager } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import type { Delivery, Labels } from '../../api/types.ts';
@@ -9,9 +10,8 @@ import { plural } from '../../lib/format.ts';
 import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AcknowledgeButton } from './acknowledge.tsx';
-import { deliveryTone } from './alert_details.tsx';
-import { ChangesButton } from './alert_links.tsx';
-import { type Alert, alertTones, commonLabels } from './merge_alerts.ts';
+import { type Alert, alertTones, commonLabels, linkTo } from './merge_alerts.ts';
+import { deliveryTone } from './retries.ts';
 
 interface Props {
   title: string;
@@ -26,7 +26,6 @@ const without = (labels: Labels, names: string[]) =>
 
 /** Labels that all alerts share appear once, in the heading. */
 export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }: Props) {
-  const [, openAlert] = useParam('alert');
   const common = commonLabels(alerts.map(({ labels }) => labels));
   return (
     <Card
@@ -72,10 +71,9 @@ export function AlertGroup({ title, groupBy, alerts, deliveriesOf, onPickLabel }
                 <span className="muted">Acknowledged by {alert.routed?.status.acknowledgedBy}</span>
               )}
               <AcknowledgeButton alert={alert} />
-              <Button size="compact-sm" onClick={() => openAlert(alert.id)}>
-                Details
+              <Button size="compact-sm" component={Link} href={linkTo(alert)}>
+                Open
               </Button>
-              <ChangesButton alert={alert} />
               <SilenceButton label="Silence" labels={alert.silenceLabels} />
             </div>
           </div>
@@ -96,13 +94,21 @@ function DeliverySummary({ deliveries }: { deliveries: Delivery[] }) {
   ));
 }
 
-function SilenceButton({ label, labels }: { label: string; labels: Labels }) {
+export function SilenceButton({
+  label,
+  labels,
+  size = 'compact-sm',
+}: {
+  label: string;
+  labels: Labels;
+  size?: string;
+}) {
   const [, openForm] = useParam('new');
   const maySilence = useMay('responder');
   return (
     useHasAlertmanager() &&
     maySilence && (
-      <Button size="compact-sm" onClick={() => openForm(`{${formatMatchers(matchersOf(labels))}}`)}>
+      <Button size={size} onClick={() => openForm(`{${formatMatchers(matchersOf(labels))}}`)}>
         {label}
       </Button>
     )

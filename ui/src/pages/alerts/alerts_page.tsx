@@ -1,65 +1,29 @@
-import { Drawer, NativeSelect } from '@mantine/core';
-import { type UseQueryResult, useQuery } from '@tanstack/react-query';
+import { NativeSelect } from '@mantine/core';
 import { CircleCheck } from 'lucide-react';
-import { useMemo } from 'react';
 import { Link } from 'wouter';
-import { get, isAlertmanagerOnly } from '../../api/client.ts';
-import { useAlertmanager, useApi, useHasAlertmanager } from '../../api/hooks.ts';
-import { useMay } from '../../api/session.ts';
-import type { AlertDeliveries, Delivery, RoutedAlert, RuleGroup } from '../../api/types.ts';
+import { useAlertmanager } from '../../api/hooks.ts';
+import type { AlertDeliveries, Delivery } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, Loading, Notice, RequestNotices } from '../../components/feedback.tsx';
 import { Card, PageHeader, ShowMore } from '../../components/layout.tsx';
 import { plural } from '../../lib/format.ts';
 import { anchoredRegex, compileFilter, labelValue, withMatcher } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
-import { AlertDetails } from './alert_details.tsx';
 import { AlertGroup } from './alert_group.tsx';
-import { type Alert, alertStates, mergeAlerts } from './merge_alerts.ts';
+import { EndedAlerts } from './firings.tsx';
+import { type Alert, alertStates } from './merge_alerts.ts';
 import { InactiveRules, RuleDrawer } from './rule_links.tsx';
 import { SilenceDrawer } from './silence_form.tsx';
-
-const isAwaited = (query: UseQueryResult) => query.isEnabled && !query.isFetched;
-
-function useOutgoingLabels() {
-  const mayReadConfig = useMay('unrestricted');
-  return useQuery({
-    queryKey: ['outgoing labels'],
-    queryFn: async ({ signal }) => {
-      if (!mayReadConfig) return { data: { external: {}, unknownNames: [], isRelabeled: true } };
-      // Imported here to keep the YAML parser out of the other pages' download.
-      const [{ data }, { readOutgoingLabels }] = await Promise.all([
-        get<{ yaml: string }>('status/config', {}, signal),
-        import('./outgoing_labels.ts'),
-      ]);
-      return { data: readOutgoingLabels(data.yaml) };
-    },
-    refetchInterval: 60_000,
-    enabled: !isAlertmanagerOnly,
-  });
-}
+import { useAlerts } from './use_alerts.ts';
 
 export function AlertsPage() {
-  const hasAlertmanager = useHasAlertmanager();
-  const enabled = hasAlertmanager === true;
-  const rules = useApi<{ groups: RuleGroup[] }>('rules', { type: 'alert' }, { refreshMs: 5_000 });
-  const routed = useAlertmanager<RoutedAlert[]>('alerts', {}, { enabled });
-  const delivery = useAlertmanager<AlertDeliveries[]>('alerts/delivery', {}, { enabled });
-  const config = useOutgoingLabels();
-  const outgoing = config.data?.data;
-  const groups = rules.data?.data.groups;
-  const alerts = useMemo(
-    () => mergeAlerts(groups ?? [], routed.data?.data ?? [], outgoing?.external ?? {}),
-    [groups, routed.data, outgoing],
-  );
+  const { alerts, groups, rules, routed, config, isLoading } = useAlerts();
+  const delivery = useAlertmanager<AlertDeliveries[]>('alerts/delivery', {}, { enabled: routed.isEnabled });
   const deliveries = new Map(delivery.data?.data.map((entry) => [entry.fingerprint, entry.deliveries]));
   const deliveriesOf = (alert: Alert) => deliveries.get(alert.routed?.fingerprint ?? '') ?? [];
-  const [openId, setOpenId] = useParam('alert');
-  const open = alerts.find(({ id }) => id === openId);
   const failing =
     groups?.flatMap((group) => group.rules).filter(({ health }) => health === 'err').length ?? 0;
   const sources = [rules, routed].filter(({ isEnabled }) => isEnabled);
-  const isLoading = hasAlertmanager === undefined || [...sources, config].some(isAwaited);
   return (
     <>
       <PageHeader title="Alerts" description="Active alerts, and whether their receivers were notified." />
@@ -85,19 +49,9 @@ export function AlertsPage() {
           </Empty>
         </Card>
       )}
+      {!isLoading && <EndedAlerts />}
       {!isLoading && <InactiveRules groups={groups} />}
       <RuleDrawer groups={groups} />
-      <Drawer
-        opened={openId !== '' && !isLoading && !isAwaited(delivery)}
-        onClose={() => setOpenId('')}
-        title={open?.labels['alertname'] ?? 'Alert'}
-      >
-        {open ? (
-          <AlertDetails alert={open} alerts={alerts} deliveries={deliveriesOf(open)} outgoing={outgoing} />
-        ) : (
-          openId && <Empty title="This alert is not among the active alerts">{openId}</Empty>
-        )}
-      </Drawer>
       <SilenceDrawer />
     </>
   );

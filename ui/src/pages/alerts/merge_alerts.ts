@@ -1,5 +1,7 @@
 /** Joins what the rules say about an alert with what the Alertmanager says. */
+
 import type { Labels, RoutedAlert, Rule, RuleAlert, RuleGroup } from '../../api/types.ts';
+import { alertLink, secondOf } from '../../lib/alert_link.ts';
 import { labelValue, seriesName } from '../../lib/matchers.ts';
 
 export const alertStates = ['firing', 'acknowledged', 'pending', 'silenced', 'inhibited'] as const;
@@ -9,6 +11,9 @@ export const alertTones = {
   pending: 'warn',
   silenced: 'neutral',
   inhibited: 'neutral',
+  resolved: 'good',
+  ended: 'good',
+  unknown: 'warn',
 } as const;
 
 export interface Alert {
@@ -30,6 +35,17 @@ export interface Alert {
   /** Absent until the built-in Alertmanager has received the alert. */
   routed?: RoutedAlert;
 }
+
+/** In Unix seconds. The Alertmanager keeps an alert's start when its rule is moved. */
+export const startOf = ({ since, routed }: Alert) =>
+  Math.min(secondOf(since), secondOf(routed?.startsAt ?? since));
+
+export const linkTo = ({ silenceLabels, routed, since }: Alert) =>
+  alertLink(silenceLabels, secondOf(routed?.startsAt ?? since));
+
+/** The labels that all alerts of the rule have. */
+export const fixedLabels = ({ labels = {} }: Rule): Labels =>
+  Object.fromEntries(Object.entries(labels).filter(([, value]) => !value.includes('{{')));
 
 function routedState({ status }: RoutedAlert): Alert['state'] {
   if (status.acknowledgedBy !== undefined) return 'acknowledged';

@@ -1,6 +1,6 @@
 import { Send } from 'lucide-react';
 import { useAlertmanager } from '../../api/hooks.ts';
-import type { AlertDeliveries } from '../../api/types.ts';
+import type { AlertDeliveries, Notification } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import {
   Empty,
@@ -18,22 +18,11 @@ import { compileFilter } from '../../lib/matchers.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { AlertmanagerRequired } from './alertmanager_required.tsx';
 import { commonLabels } from './merge_alerts.ts';
-import { NotifiedAlerts, type NotifiedGroup } from './notified_alerts.tsx';
+import { NotifiedAlerts } from './notified_alerts.tsx';
 import { type Retry, retriesOf } from './retries.ts';
 import { ShadowCards } from './shadow_cards.tsx';
 
 const tones = { delivered: 'good', failed: 'bad', not_sent: 'info' } as const;
-
-interface Notification extends NotifiedGroup {
-  id: string;
-  time: string;
-  receiver: string;
-  integration: string;
-  reason: string;
-  outcome: keyof typeof tones;
-  error?: string;
-  node: string;
-}
 
 const outcomeText = ({ outcome }: Notification) => outcome.replace('_', ' ');
 
@@ -139,17 +128,6 @@ function Retries({ retries }: { retries: Retry[] }) {
         )}
       </ShowMore>
     </Card>
-  );
-}
-
-export function AlertNotifications({ fingerprint }: { fingerprint: string }) {
-  const query = useAlertmanager<Notification[]>('notifications', { fingerprint });
-  return (
-    <Loaded query={query} what="the notification history">
-      {(all) => (
-        <Card title="Notification history">{all.length === 0 ? noneYet : <Rows notifications={all} />}</Card>
-      )}
-    </Loaded>
   );
 }
 

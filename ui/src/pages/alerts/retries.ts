@@ -1,4 +1,5 @@
 import type { AlertDeliveries, Delivery, Labels } from '../../api/types.ts';
+import type { Tone } from '../../lib/colors.ts';
 
 /** A notification whose last attempt failed. */
 export interface Retry extends Delivery {
@@ -19,3 +20,11 @@ export function retriesOf(alerts: AlertDeliveries[]): Retry[] {
   }
   return [...retries.values()];
 }
+
+const deliveryTones: Record<string, Tone> = {
+  notified: 'good',
+  failing: 'bad',
+  waiting: 'info',
+  sending: 'info',
+};
+export const deliveryTone = (state: string) => deliveryTones[state] ?? 'neutral';

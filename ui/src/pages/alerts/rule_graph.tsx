@@ -5,30 +5,42 @@ import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
 import { useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
-import type { Labels, Rule, RuleAlert, Series } from '../../api/types.ts';
+import type { Labels, Rule, Series } from '../../api/types.ts';
 import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
 import { changesLink, targetFilter } from '../../lib/explore_links.ts';
-import { formatCount } from '../../lib/format.ts';
+import { formatCount, formatInUnit } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { formatDuration, formatTime, parseDuration } from '../../lib/time.ts';
 import { useTimeZone } from '../../lib/url_state.ts';
+import type { Firing } from '../alert/firing.ts';
 import { Chart } from '../query/chart.tsx';
 import { timestamps, toLines } from '../query/chart_data.ts';
 import { useEmptyReason } from '../query/empty_reason.tsx';
-import { conditionOf, unitOf } from '../query/expression.ts';
+import { conditionOf, selectorsOf, unitOf } from '../query/expression.ts';
 import { emptyPanel, timeGrid } from '../query/panel_state.ts';
 import { historyRanges, rangeFor, resolutionSeconds, stateTime } from './state_times.ts';
 
 const linesMax = 50;
 const thresholdColor = '#ef4444';
 
-async function load(rule: Rule, labels: Labels | undefined, rangeMs: number, signal: AbortSignal) {
+type Drawn = Pick<Rule, 'name' | 'query' | 'labels' | 'duration'>;
+
+/** The remaining budget, if this is the burn-rate alert of an SLO. */
+function budgetOf({ query }: Drawn): string | undefined {
+  const selector = selectorsOf(query)[0]?.selector ?? '';
+  const budget = selector.replace(/^slo:sli_error:ratio_rate\w+/, 'slo:period_error_budget_remaining:ratio');
+  return budget === selector ? undefined : budget;
+}
+
+async function load(rule: Drawn, alert: Firing | undefined, rangeMs: number, signal: AbortSignal) {
+  const { labels, endedAt = Infinity } = alert ?? {};
   // The last step is now, so that an alert that has just begun is drawn.
-  const end = Math.floor(Date.now() / 1000);
+  const end = Math.floor(Math.min(Date.now() / 1000, endedAt + rangeMs / 1000 / 5));
   const grid = { ...timeGrid({ ...emptyPanel, rangeMs }, end * 1000), start: end - rangeMs / 1000 };
-  const condition = conditionOf(rule.query);
+  const budget = budgetOf(rule);
+  const condition = conditionOf(budget ?? rule.query);
   // A state that lasted less than a step must show too.
   const alerts = seriesName({ ...labels, __name__: 'ALERTS', alertname: rule.name });
   const states = `max_over_time(${alerts}[${grid.step}s]) or ${alerts}`;
@@ -49,23 +61,30 @@ async function load(rule: Rule, labels: Labels | undefined, rangeMs: number, sig
     response?.data.result.filter(isOwn),
   );
   const warnings = [...new Set(responses.flatMap((response) => response?.warnings ?? []))];
-  return { data: { grid, condition, values, thresholds, history, totals, resolution, warnings }, warnings };
+  return {
+    data: { grid, budget, condition, values, thresholds, history, totals, resolution, warnings },
+    warnings,
+  };
 }
 
 type RuleData = Awaited<ReturnType<typeof load>>['data'];
 
 /** The value of a rule's expression beside its threshold, and the rule's state. `alert` narrows both to one alert. */
-export default function RuleGraph({ rule, alert }: { rule: Rule; alert?: RuleAlert }) {
-  const [range, setRange] = useState(alert ? rangeFor(Date.now() - Date.parse(alert.activeAt)) : '1d');
+export default function RuleGraph({ rule, alert }: { rule: Drawn; alert?: Firing }) {
+  const [range, setRange] = useState(
+    alert
+      ? rangeFor(1000 * ((alert.endedAt ?? Date.now() / 1000) - alert.activeAt + (budgetOf(rule) ? 300 : 0)))
+      : '1d',
+  );
   const labels = alert?.labels;
   const query = useQuery({
     queryKey: ['rule history', rule.name, rule.query, labels, range],
-    queryFn: ({ signal }) => load(rule, labels, parseDuration(range) ?? emptyPanel.rangeMs, signal),
+    queryFn: ({ signal }) => load(rule, alert, parseDuration(range) ?? emptyPanel.rangeMs, signal),
     refetchInterval: range.endsWith('m') ? 5_000 : 60_000,
   });
   return (
     <Card
-      title="Value and state"
+      title={budgetOf(rule) ? <Budget series={query.data?.data.values} /> : 'Value'}
       aside={
         <SegmentedControl
           size="xs"
@@ -84,11 +103,17 @@ export default function RuleGraph({ rule, alert }: { rule: Rule; alert?: RuleAle
   );
 }
 
-function History({ rule, labels = {}, data }: { rule: Rule; labels?: Labels; data: RuleData }) {
+function Budget({ series = [] }: { series?: Series[] }) {
+  const left = Math.min(...series.map(({ values }) => Number(values?.at(-1)?.[1])));
+  if (!Number.isFinite(left)) return 'Error budget';
+  return `Error budget: ${formatInUnit(Math.abs(left), 'ratio', 3)} ${left < 0 ? 'overspent' : 'left'}`;
+}
+
+function History({ rule, labels = {}, data }: { rule: Drawn; labels?: Labels; data: RuleData }) {
   const [, navigate] = useLocation();
   const compare = (fromMs: number, toMs: number) =>
     navigate(changesLink(targetFilter(labels, rule.query), toMs - fromMs, toMs));
-  const { grid, condition, values, thresholds } = data;
+  const { grid, budget, condition, values, thresholds } = data;
   const content = useMemo(() => {
     const limits = toLines(thresholds.slice(0, linesMax), grid).map((line) => ({
       ...line,
@@ -104,17 +129,21 @@ function History({ rule, labels = {}, data }: { rule: Rule; labels?: Labels; dat
       isStacked: false,
       startsAtZero: false,
       hasTimeline: true,
-      unit: unitOf(condition.value),
+      unit: budget ? 'ratio' : unitOf(condition.value),
     };
-  }, [grid, condition, values, thresholds]);
+  }, [grid, budget, condition, values, thresholds]);
   return (
     <Stack gap="xs" className="rule-graph">
+      {values.length > 0 && <Chart content={content} warnings={data.warnings} onZoom={compare} />}
+      <StateStrip {...data} />
       <p>
         <ExpressionLink expr={condition.value} tab="graph" />{' '}
         <span className="muted">
           {condition.threshold === undefined
-            ? 'must return a series'
-            : `must be ${condition.operator} ${condition.threshold} (dashed)`}
+            ? budget
+              ? 'is the share of the budget that is left'
+              : 'fires if it returns a series'
+            : `fires if ${condition.operator} ${condition.threshold} (dashed)`}
           {rule.duration ? ` for ${formatDuration(rule.duration * 1000)}` : ''}.
           {condition.isPartial && ' The rule has further conditions, which are not drawn.'}
           {values.length === 0 ? (
@@ -125,8 +154,6 @@ function History({ rule, labels = {}, data }: { rule: Rule; labels?: Labels; dat
           {values.length > linesMax && ` Showing ${linesMax} of ${formatCount(values.length)} series.`}
         </span>
       </p>
-      {values.length > 0 && <Chart content={content} warnings={data.warnings} onZoom={compare} />}
-      <StateStrip {...data} />
     </Stack>
   );
 }

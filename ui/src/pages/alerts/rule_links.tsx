@@ -2,7 +2,7 @@ import { Button, Drawer, Stack } from '@mantine/core';
 import { BellPlus } from 'lucide-react';
 import { lazy, Suspense } from 'react';
 import { Link } from 'wouter';
-import type { Rule, RuleAlert, RuleGroup } from '../../api/types.ts';
+import type { Rule, RuleGroup } from '../../api/types.ts';
 import { ErrorText, Loading, Status } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
@@ -11,7 +11,7 @@ import { pageLink, useParam } from '../../lib/url_state.ts';
 
 const RuleGraph = lazy(() => import('./rule_graph.tsx'));
 
-export function RuleHistory(props: { rule: Rule; alert?: RuleAlert }) {
+function RuleHistory(props: { rule: Rule }) {
   return (
     <Suspense fallback={<Loading />}>
       <RuleGraph {...props} />

@@ -45,7 +45,7 @@ interface Group {
 }
 
 /** Times are in seconds. */
-interface Result {
+export interface Result {
   baselineStart: number;
   start: number;
   end: number;
@@ -188,13 +188,18 @@ function Ranking({ result, seconds, words }: { result: Result; seconds: number; 
   );
 }
 
-function LabelChip({ label, value }: { label: string; value: string }) {
+function LabelChip({
+  label,
+  value,
+  filter = currentFilter(),
+  onGo = go,
+}: { label: string; value: string } & Pick<CardProps, 'filter' | 'onGo'>) {
   return (
     <button
       type="button"
       className="chip"
       title="Compare only these series"
-      onClick={() => go({ filter: filterWith(label, value) })}
+      onClick={() => onGo({ filter: withMatcher(filter, label, value) })}
     >
       <span className="muted">{label}=</span>
       {value}
@@ -251,7 +256,22 @@ function summaryOf(change: Change): string {
   return `${names[measure]} ${after < before ? 'fell' : 'rose'} from ${from} to ${to}`;
 }
 
-function ChangeCard({ change, rank, result }: { change: Change; rank: number; result: Result }) {
+interface CardProps {
+  change: Change;
+  rank: number;
+  result: Result;
+  /** Outside Explore: the filter that was compared, and how to get there. */
+  filter?: string;
+  onGo?: typeof go;
+}
+
+export function ChangeCard({
+  change,
+  rank,
+  result,
+  filter: compared = currentFilter(),
+  onGo = go,
+}: CardProps) {
   const { metric, measure, score, labels, query, alsoAt = [] } = change;
   const { grid, band } = useMemo(() => {
     const { baselineStart, start, end, step } = result;
@@ -263,11 +283,8 @@ function ChangeCard({ change, rank, result }: { change: Change; rank: number; re
     // The other labels stay fixed, or the change might vanish in the sum.
     const by = ['instance', 'pod'].find((label) => label in labels) ?? Object.keys(labels)[0] ?? '';
     const fixed = Object.entries(labels).filter(([label, values]) => label !== by && values.length === 1);
-    const filter = fixed.reduce(
-      (text, [label, [value = '']]) => withMatcher(text, label, value),
-      currentFilter(),
-    );
-    go({ view: '', metric, as: measure === 'percentile' ? 'percentiles' : measure, by, filter, ...time });
+    const filter = fixed.reduce((text, [label, [value = '']]) => withMatcher(text, label, value), compared);
+    onGo({ view: '', metric, as: measure === 'percentile' ? 'percentiles' : measure, by, filter, ...time });
     scrollTo(0, 0);
   };
   return (
@@ -281,11 +298,18 @@ function ChangeCard({ change, rank, result }: { change: Change; rank: number; re
       <p className="toolbar">
         <b>{summaryOf(change)}</b>
         {Object.entries(labels).flatMap(([label, values]) =>
-          values.map((value) => <LabelChip key={`${label}=${value}`} label={label} value={value} />),
+          values.map((value) => (
+            <LabelChip key={`${label}=${value}`} label={label} value={value} filter={compared} onGo={onGo} />
+          )),
         )}
         {alsoAt.length > 0 && <AlsoAt times={alsoAt} result={result} />}
       </p>
-      <MetricGraph drawing={{ queries: { '': query }, unit: unitOfChange(change) }} grid={grid} band={band} />
+      <MetricGraph
+        drawing={{ queries: { '': query }, unit: unitOfChange(change) }}
+        grid={grid}
+        band={band}
+        onZoom={(fromMs, endMs) => onGo(timeParams({ rangeMs: endMs - fromMs, endMs }))}
+      />
     </section>
   );
 }

@@ -68,11 +68,12 @@ interface Props {
   grid: TimeGrid;
   isGrouped?: boolean;
   band?: Band;
+  onZoom?: typeof zoomTo;
   /** Renders below the graph. */
   legend?: (lines: Line[]) => ReactNode;
 }
 
-export function MetricGraph({ drawing, grid, isGrouped, band, legend }: Props) {
+export function MetricGraph({ drawing, grid, isGrouped, band, legend, onZoom = zoomTo }: Props) {
   const { ref, entry } = useIntersection();
   const { data, error, isFetching } = useDrawing(drawing, grid, {
     isGrouped,
@@ -95,7 +96,7 @@ export function MetricGraph({ drawing, grid, isGrouped, band, legend }: Props) {
   return (
     <div ref={ref} className="metric-graph" aria-busy={isFetching}>
       {content?.lines[0] ? (
-        <Chart content={content} warnings={data?.warnings} onZoom={zoomTo} />
+        <Chart content={content} warnings={data?.warnings} onZoom={onZoom} />
       ) : (
         <div className="chart graph-placeholder">
           {data ? (

@@ -37,14 +37,14 @@ export function useSelection() {
   };
 }
 
-/** Adds an entry to the browser's history. Empty values are removed. */
-export function go(changes: Record<string, string>) {
+/** `push` adds an entry to the browser's history. Empty values are removed. */
+export function go(changes: Record<string, string>, push = true) {
   updateUrl((params) => {
     for (const [name, value] of Object.entries(changes)) {
       if (value === '') params.delete(name);
       else params.set(name, value);
     }
-  }, true);
+  }, push);
 }
 
 export const timeParams = ({ rangeMs, endMs }: Pick<Panel, 'rangeMs' | 'endMs'>) => ({

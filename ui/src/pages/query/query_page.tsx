@@ -1,3 +1,4 @@
+import { AlertsOfExpression } from '../alerts/firings.tsx';
 import 'uplot/dist/uPlot.min.css';
 import './query.css';
 import { Button, NativeSelect } from '@mantine/core';
@@ -75,6 +76,7 @@ export default function QueryPage() {
         )}
       </PageHeader>
       <RequestNotices query={edited} what="the dashboard to edit" />
+      {params.get('g0.tab') === '1' && <AlertsOfExpression expr={params.get('g0.expr') ?? ''} />}
       {panels.map((panel, index) => (
         <QueryPanel
           key={keys[index]}

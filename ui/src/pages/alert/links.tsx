@@ -1,0 +1,82 @@
+/** Where to look next for an alert: its target's scrape error and the dashboards that use its metrics. */
+import { Button } from '@mantine/core';
+import { Link } from 'wouter';
+import { useApi } from '../../api/hooks.ts';
+import type { Labels, Targets } from '../../api/types.ts';
+import { Notice } from '../../components/feedback.tsx';
+import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
+import { pageLink } from '../../lib/url_state.ts';
+import { type CatalogEntry, dashboardPath } from '../dashboards/catalog.ts';
+import { inputLabels } from './sources.ts';
+import type { Incident } from './use_incident.ts';
+
+const errorsMax = 3;
+const dashboardsMax = 8;
+
+/** A scrape pool usually has the name of its job, which saves loading every target. */
+function useTargetsOf({ job, instance }: Labels) {
+  const pools = useApi<{ scrapePools: string[] }>('scrape_pools');
+  const scrapePool = pools.data?.data.scrapePools.find((name) => name === job);
+  const enabled = pools.isFetched && Boolean(job ?? instance);
+  const { data } = useApi<Targets>(
+    'targets',
+    { state: 'active', scrapePool },
+    { enabled, refreshMs: 30_000 },
+  );
+  return enabled
+    ? (data?.data.activeTargets ?? []).filter(
+        ({ labels }) => (!job || labels['job'] === job) && (!instance || labels['instance'] === instance),
+      )
+    : [];
+}
+
+export function ScrapeErrors({ labels }: { labels: Labels }) {
+  return useTargetsOf(labels)
+    .filter(({ lastError }) => lastError)
+    .slice(0, errorsMax)
+    .map((target, at) => (
+      <Notice key={at} tone="bad" title={`Scraping ${target.labels['instance']} fails`}>
+        {target.lastError} ·{' '}
+        <Link
+          href={pageLink('/targets', {
+            pool: target.scrapePool,
+            search: formatMatchers(matchersOf(target.labels)),
+          })}
+        >
+          View target
+        </Link>
+      </Notice>
+    ));
+}
+
+const marginSeconds = 1_800;
+
+/** Each link sets the dashboard's variables from the alert's labels of the same names, and its range to the firing. */
+export function Dashboards({ incident: { rule, firing, expr: query } }: { incident: Incident }) {
+  const { data } = useApi<{ dashboards: CatalogEntry[] }>('dashboards', { query }, { enabled: query !== '' });
+  const dashboards = data?.data.dashboards ?? [];
+  const variables = Object.entries(inputLabels(firing.labels, rule)).map(([name, value]) => [
+    `var-${name}`,
+    value,
+  ]);
+  const toMs = 1000 * ((firing.endedAt ?? Infinity) + marginSeconds);
+  const params = {
+    ...Object.fromEntries(variables),
+    from: 1000 * (firing.activeAt - marginSeconds),
+    to: toMs < Date.now() ? toMs : 'now',
+  };
+  if (dashboards.length === 0) return null;
+  return (
+    <div className="toolbar">
+      <h2>Dashboards</h2>
+      {dashboards.slice(0, dashboardsMax).map(({ uid, title }) => (
+        <Button key={uid} size="compact-sm" component={Link} href={pageLink(dashboardPath(uid), params)}>
+          {title}
+        </Button>
+      ))}
+      {dashboards.length > dashboardsMax && (
+        <span className="muted">and {dashboards.length - dashboardsMax} more</span>
+      )}
+    </div>
+  );
+}
