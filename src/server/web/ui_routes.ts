@@ -30,6 +30,7 @@ const pagesOf: Readonly<Record<Api, readonly string[]>> = {
     'query-activity',
     'usage',
     'rules',
+    'slos',
     'alert-editor',
     'targets',
     'service-discovery',

@@ -95,7 +95,10 @@ oidc:
     await logIn('pat', 'wrong');
     await page.getByText('the token or password is wrong').waitFor();
     await logIn('pat', 'sesame');
-    assert.ok(!(await links()).includes('Audit log'));
+    assert.ok((await links()).includes('Status'));
+    await page.getByRole('link', { name: 'Status' }).click();
+    await page.getByRole('link', { name: 'Flags' }).waitFor();
+    assert.equal(await page.getByText('Audit log').count(), 0);
     await page.goto(`${second.url}/silences`);
     await page.getByText('pat · viewer').waitFor();
     await page.getByLabel('Filter silences').waitFor();
@@ -118,7 +121,7 @@ oidc:
     assert.equal(page.url(), `${first.url}/alerts?filter=x`);
     await page.getByText('Sees {namespace="shop"}').waitFor();
     assert.deepEqual(
-      ['Query', 'Cluster', 'Configuration'].filter((title) => titles.includes(title)),
+      ['Query', 'Cluster', 'Status'].filter((title) => titles.includes(title)),
       ['Query'],
     );
     for (const title of titles) {

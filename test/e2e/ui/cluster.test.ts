@@ -292,10 +292,11 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await open('/status');
     await see('Working directory');
     const findings: string[] = [];
-    const links = await page.locator('nav a').all();
-    assert.equal(links.length, 19);
-    for (const link of links) {
-      await link.click();
+    const links = await page.locator('.nav-link').all();
+    assert.equal(links.length, 12);
+    const visited = new Set<string>();
+    const check = async () => {
+      visited.add(page.url());
       assert.equal((await fetch(page.url())).status, 200);
       findings.push(...(await accessibilityFindings(page)));
       await page.emulateMedia({ colorScheme: 'dark' });
@@ -306,8 +307,18 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
         findings.push(`${page.url()} overflows`);
       await page.emulateMedia({ colorScheme: 'light' });
       await page.setViewportSize({ width: 1360, height: 860 });
+    };
+    for (const link of links) {
+      await link.click();
+      await check();
+      for (const tab of (await page.locator('.page-tab').all()).slice(1)) {
+        await tab.click();
+        await check();
+      }
     }
-    assert.deepEqual(findings, []);
+    await open('/senders');
+    await check();
+    assert.deepEqual([findings, visited.size], [[], 20]);
   });
 
   test('shows a failover, and forgets the node', async () => {

@@ -21,6 +21,7 @@ import {
   Send,
   Server,
   Split,
+  Target,
 } from 'lucide-react';
 import { type ComponentType, lazy } from 'react';
 import { isAlertmanagerOnly } from '../api/client.ts';
@@ -49,8 +50,6 @@ export interface PageRoute {
   page: ComponentType;
   /** The page works with the Alertmanager API alone. */
   alertmanager?: boolean;
-  /** The navigation lists the page only when this flag is true. */
-  flag?: string;
   /** What the user needs beyond the role viewer. */
   needs?: Need;
 }
@@ -62,6 +61,7 @@ const DashboardListPage = lazy(() => import('../pages/dashboards/list_page.tsx')
 const DashboardPage = lazy(() => import('../pages/dashboards/dashboard_page.tsx'));
 const AlertEditorPage = lazy(() => import('../pages/alert_editor/editor_page.tsx'));
 const AlertPage = lazy(() => import('../pages/alert/alert_page.tsx'));
+const SlosPage = lazy(() => import('../pages/slos/slos_page.tsx'));
 const RunbookPage = lazy(() => import('../pages/alerts/runbook_page.tsx'));
 
 const dashboards = {
@@ -71,86 +71,90 @@ const dashboards = {
   page: DashboardListPage,
 };
 
-const routes: Record<string, PageRoute[]> = {
+/** Each list is one entry of the navigation, named after its first page. Its pages are tabs. */
+const routes: Record<string, PageRoute[][]> = {
   Metrics: [
-    dashboards,
-    { path: '/explore', title: 'Explore', icon: Compass, page: ExplorePage },
-    { path: '/query', title: 'Query', icon: ChartLine, page: QueryPage },
-    { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
-    {
-      path: '/query-activity',
-      title: 'Query activity',
-      icon: Activity,
-      page: QueryActivityPage,
-      needs: 'unrestricted',
-    },
-    { path: '/usage', title: 'Usage', icon: Gauge, page: UsagePage },
+    [dashboards],
+    [{ path: '/explore', title: 'Explore', icon: Compass, page: ExplorePage }],
+    [{ path: '/query', title: 'Query', icon: ChartLine, page: QueryPage }],
   ],
   Alerting: [
-    { path: '/alerts', title: 'Alerts', icon: Bell, page: AlertsPage, alertmanager: true },
-    { path: '/silences', title: 'Silences', icon: BellOff, page: SilencesPage, alertmanager: true },
-    {
-      path: '/notifications',
-      title: 'Notifications',
-      icon: Send,
-      page: NotificationsPage,
-      alertmanager: true,
-    },
-    {
-      path: '/routing',
-      title: 'Routing',
-      icon: GitFork,
-      page: RoutingPage,
-      alertmanager: true,
-    },
-    { path: '/rules', title: 'Rules', icon: ListChecks, page: RulesPage },
-  ],
-  Ingestion: [
-    { path: '/targets', title: 'Targets', icon: Crosshair, page: TargetsPage },
-    {
-      path: '/service-discovery',
-      title: 'Discovery',
-      icon: Radar,
-      page: DiscoveryPage,
-      needs: 'unrestricted',
-    },
-    { path: '/senders', title: 'Senders', icon: Split, page: SendersPage, needs: 'unrestricted' },
-    {
-      path: '/push-groups',
-      title: 'Pushgateway',
-      icon: Inbox,
-      page: PushGroupsPage,
-      needs: 'unrestricted',
-      flag: 'web.enable-pushgateway',
-    },
+    [
+      { path: '/alerts', title: 'Alerts', icon: Bell, page: AlertsPage, alertmanager: true },
+      {
+        path: '/notifications',
+        title: 'Notifications',
+        icon: Send,
+        page: NotificationsPage,
+        alertmanager: true,
+      },
+    ],
+    [{ path: '/silences', title: 'Silences', icon: BellOff, page: SilencesPage, alertmanager: true }],
+    [{ path: '/slos', title: 'SLOs', icon: Target, page: SlosPage }],
+    [{ path: '/rules', title: 'Rules', icon: ListChecks, page: RulesPage }],
+    [{ path: '/routing', title: 'Routing', icon: GitFork, page: RoutingPage, alertmanager: true }],
   ],
   System: [
-    { path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage, needs: 'unrestricted' },
-    { path: '/status', title: 'Status', icon: Info, page: StatusPage, needs: 'unrestricted' },
-    { path: '/config', title: 'Configuration', icon: FileCode, page: ConfigPage, needs: 'unrestricted' },
-    { path: '/flags', title: 'Flags', icon: Flag, page: FlagsPage, needs: 'unrestricted' },
-    {
-      path: '/audit',
-      title: 'Audit log',
-      icon: ScrollText,
-      page: AuditPage,
-      needs: 'admin',
-      alertmanager: true,
-    },
-    {
-      path: '/alertmanager-discovery',
-      title: 'Alertmanagers',
-      icon: Megaphone,
-      page: AlertmanagersPage,
-      needs: 'unrestricted',
-      alertmanager: true,
-    },
+    [
+      { path: '/targets', title: 'Targets', icon: Crosshair, page: TargetsPage },
+      {
+        path: '/service-discovery',
+        title: 'Discovery',
+        icon: Radar,
+        page: DiscoveryPage,
+        needs: 'unrestricted',
+      },
+    ],
+    [{ path: '/senders', title: 'Senders', icon: Split, page: SendersPage, needs: 'unrestricted' }],
+    [
+      {
+        path: '/push-groups',
+        title: 'Pushgateway',
+        icon: Inbox,
+        page: PushGroupsPage,
+        needs: 'unrestricted',
+      },
+    ],
+    [
+      { path: '/usage', title: 'Usage', icon: Gauge, page: UsagePage },
+      {
+        path: '/query-activity',
+        title: 'Query activity',
+        icon: Activity,
+        page: QueryActivityPage,
+        needs: 'unrestricted',
+      },
+      { path: '/tsdb-status', title: 'Cardinality', icon: ChartBar, page: CardinalityPage },
+    ],
+    [{ path: '/cluster', title: 'Cluster', icon: Server, page: ClusterPage, needs: 'unrestricted' }],
+    [
+      { path: '/status', title: 'Status', icon: Info, page: StatusPage, needs: 'unrestricted' },
+      { path: '/config', title: 'Configuration', icon: FileCode, page: ConfigPage, needs: 'unrestricted' },
+      { path: '/flags', title: 'Flags', icon: Flag, page: FlagsPage, needs: 'unrestricted' },
+      {
+        path: '/alertmanager-discovery',
+        title: 'Alertmanagers',
+        icon: Megaphone,
+        page: AlertmanagersPage,
+        needs: 'unrestricted',
+        alertmanager: true,
+      },
+      {
+        path: '/audit',
+        title: 'Audit log',
+        icon: ScrollText,
+        page: AuditPage,
+        needs: 'admin',
+        alertmanager: true,
+      },
+    ],
   ],
 };
 
-export const sections = Object.entries(routes)
-  .map(([name, pages]) => ({ name, pages: pages.filter((page) => page.alertmanager || !isAlertmanagerOnly) }))
-  .filter(({ pages }) => pages.length > 0);
+export const sections = Object.entries(routes).map(([name, entries]) => ({
+  name,
+  entries: entries.map((pages) => pages.filter((page) => page.alertmanager || !isAlertmanagerOnly)),
+}));
 
 /** A page without an entry in the navigation has the `path` of the entry that it belongs to. */
 export function routeOf(path: string): PageRoute | undefined {
@@ -159,5 +163,5 @@ export function routeOf(path: string): PageRoute | undefined {
     return { path: '/rules', title: 'Alert editor', icon: Bell, page: AlertEditorPage };
   if (path === '/alert') return { path: '/alerts', title: 'Alert', icon: Bell, page: AlertPage };
   if (path === '/runbook') return { path: '/alerts', title: 'Runbook', icon: Bell, page: RunbookPage };
-  return sections.flatMap(({ pages }) => pages).find((page) => page.path === path);
+  return sections.flatMap(({ entries }) => entries.flat()).find((page) => page.path === path);
 }

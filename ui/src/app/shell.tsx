@@ -5,7 +5,7 @@ import { Moon, Sun } from 'lucide-react';
 import { Suspense, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { isAlertmanagerOnly } from '../api/client.ts';
-import { useApi, useCluster, useFlags } from '../api/hooks.ts';
+import { useApi, useCluster } from '../api/hooks.ts';
 import { allows, useSession } from '../api/session.ts';
 import { IconButton } from '../components/controls.tsx';
 import { Empty, ErrorBoundary, Loading, Notice, Status } from '../components/feedback.tsx';
@@ -16,7 +16,8 @@ import { OtherNodes } from '../pages/cluster/other_nodes.tsx';
 import { FirstSteps } from './first_steps.tsx';
 import { CurrentUser } from './login.tsx';
 import logo from './logo.svg';
-import { routeOf, sections } from './routes.ts';
+import { useMenu } from './menu.ts';
+import { routeOf } from './routes.ts';
 
 export function Shell() {
   const [path] = useLocation();
@@ -24,6 +25,9 @@ export function Shell() {
   useDocumentTitle(`${route?.title ?? 'Not found'} · Torchring`);
   const isAllowed = allows(useSession(), route?.needs);
   const isKiosk = /^(|1|true|tv)$/.test(useUrlParams().get('kiosk') ?? 'off');
+  const menu = useMenu(path);
+  const tabs =
+    menu.flatMap(({ entries }) => entries).find((pages) => pages.some((page) => page.path === path)) ?? [];
   useHotkeys([
     [
       'Escape',
@@ -37,11 +41,25 @@ export function Shell() {
       <a className="skip-link" href="#content">
         Skip to content
       </a>
-      {!isKiosk && <Sidebar path={route?.path ?? path} />}
+      {!isKiosk && <Sidebar path={route?.path ?? path} menu={menu} />}
       <main className="content" id="content" data-kiosk={isKiosk} tabIndex={-1}>
         {!isAlertmanagerOnly && <NodeNotices />}
         <ClockNotice />
         {path === document.documentElement.dataset['home'] && !isKiosk && <FirstSteps />}
+        {tabs.length > 1 && !isKiosk && (
+          <nav className="page-tabs" aria-label="Related pages">
+            {tabs.map((tab) => (
+              <Link
+                key={tab.path}
+                href={tab.path}
+                className="page-tab"
+                aria-current={tab.path === path ? 'page' : undefined}
+              >
+                {tab.title}
+              </Link>
+            ))}
+          </nav>
+        )}
         <ErrorBoundary key={path}>
           <Suspense fallback={<Loading />}>
             {!isAllowed ? (
@@ -101,12 +119,10 @@ function ClockNotice() {
   );
 }
 
-function Sidebar({ path }: { path: string }) {
+function Sidebar({ path, menu }: { path: string; menu: ReturnType<typeof useMenu> }) {
   const [isOpen, setOpen] = useState(false);
   const { toggleColorScheme } = useMantineColorScheme();
   const isDark = useComputedColorScheme() === 'dark';
-  const flags = useFlags().data?.data;
-  const session = useSession();
   const { data, isError } = useCluster();
   const verdict = data?.data.verdict;
   const onNavigate = () => {
@@ -133,27 +149,27 @@ function Sidebar({ path }: { path: string }) {
         />
       </div>
       <nav className="navigation">
-        {sections.map(({ name, pages }) => (
+        {menu.map(({ name, entries }) => (
           <div key={name}>
             <div className="nav-section">{name}</div>
-            {pages
-              .filter(({ flag }) => !flag || flags?.[flag] === 'true')
-              .filter(({ needs, path }) => allows(session, needs) && (session.enabled || path !== '/audit'))
-              .map((page) => (
-                <Link
-                  key={page.path}
-                  href={page.path}
-                  className="nav-link"
-                  aria-current={page.path === path ? 'page' : undefined}
-                  onClick={onNavigate}
-                >
-                  <page.icon />
-                  {page.title}
-                  {page.path === '/cluster' && verdict && verdict.state !== 'ok' && (
-                    <Status tone={toneOf[verdict.state]}>{verdict.problems.length}</Status>
-                  )}
-                </Link>
-              ))}
+            {entries.map(
+              ([page, ...tabs]) =>
+                page && (
+                  <Link
+                    key={page.path}
+                    href={page.path}
+                    className="nav-link"
+                    aria-current={[page, ...tabs].some((one) => one.path === path) ? 'page' : undefined}
+                    onClick={onNavigate}
+                  >
+                    <page.icon />
+                    {page.title}
+                    {page.path === '/cluster' && verdict && verdict.state !== 'ok' && (
+                      <Status tone={toneOf[verdict.state]}>{verdict.problems.length}</Status>
+                    )}
+                  </Link>
+                ),
+            )}
           </div>
         ))}
       </nav>

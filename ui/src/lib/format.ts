@@ -71,3 +71,7 @@ export function formatInUnit(value: number, unit: string, digits = 4): string {
   if (unit === 'ratio') return `${rounded(value * 100, digits)}%`;
   return formatValue(value, digits) + (unitSymbols[unit] ?? '');
 }
+
+/** `left` is the share of an error budget that remains. */
+export const formatBudget = (left: number) =>
+  `${formatInUnit(Math.abs(left), 'ratio', 3)} ${left < 0 ? 'overspent' : 'left'}`;

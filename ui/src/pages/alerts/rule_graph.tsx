@@ -10,7 +10,7 @@ import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { ExpressionLink } from '../../components/values.tsx';
 import { changesLink, targetFilter } from '../../lib/explore_links.ts';
-import { formatCount, formatInUnit } from '../../lib/format.ts';
+import { formatBudget, formatCount } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
 import { formatDuration, formatTime, parseDuration } from '../../lib/time.ts';
 import { useTimeZone } from '../../lib/url_state.ts';
@@ -105,8 +105,7 @@ export default function RuleGraph({ rule, alert }: { rule: Drawn; alert?: Firing
 
 function Budget({ series = [] }: { series?: Series[] }) {
   const left = Math.min(...series.map(({ values }) => Number(values?.at(-1)?.[1])));
-  if (!Number.isFinite(left)) return 'Error budget';
-  return `Error budget: ${formatInUnit(Math.abs(left), 'ratio', 3)} ${left < 0 ? 'overspent' : 'left'}`;
+  return Number.isFinite(left) ? `Error budget: ${formatBudget(left)}` : 'Error budget';
 }
 
 function History({ rule, labels = {}, data }: { rule: Drawn; labels?: Labels; data: RuleData }) {
