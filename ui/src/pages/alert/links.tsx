@@ -1,13 +1,16 @@
 /** Where to look next for an alert: its target's scrape error and the dashboards that use its metrics. */
+
 import { Button } from '@mantine/core';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
-import type { Labels, Targets } from '../../api/types.ts';
+import type { Labels, RuleGroup, Targets } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
 import { formatMatchers, matchersOf } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
+import { budgetOf } from '../alerts/rule_graph.tsx';
 import { type CatalogEntry, dashboardPath } from '../dashboards/catalog.ts';
-import { inputLabels } from './sources.ts';
+import { selectorsOf } from '../query/expression.ts';
+import { inputLabels, sourcesOf } from './sources.ts';
 import type { Incident } from './use_incident.ts';
 
 const errorsMax = 3;
@@ -52,13 +55,23 @@ export function ScrapeErrors({ labels }: { labels: Labels }) {
 const marginSeconds = 1_800;
 
 /** Each link sets the dashboard's variables from the alert's labels of the same names, and its range to the firing. */
-export function Dashboards({ incident: { rule, firing, expr: query } }: { incident: Incident }) {
+export function Dashboards({ incident: { rule, firing, expr } }: { incident: Incident }) {
+  const groups = useApi<{ groups: RuleGroup[] }>('rules', { type: 'record' }).data?.data.groups ?? [];
+  const sources = sourcesOf(
+    expr,
+    {},
+    groups.flatMap(({ rules }) => rules),
+  );
+  const query = [...selectorsOf(budgetOf({ query: expr }) ?? expr), ...sources]
+    .map(({ selector }) => selector)
+    .join(' or ');
   const { data } = useApi<{ dashboards: CatalogEntry[] }>('dashboards', { query }, { enabled: query !== '' });
   const dashboards = data?.data.dashboards ?? [];
-  const variables = Object.entries(inputLabels(firing.labels, rule)).map(([name, value]) => [
-    `var-${name}`,
-    value,
-  ]);
+  const labels = inputLabels(firing.labels, rule);
+  const { sloth_service: service, sloth_slo: slo } = labels;
+  const variables = Object.entries({ ...labels, ...(service && slo && { service, slo }) }).map(
+    ([name, value]) => [`var-${name}`, value],
+  );
   const toMs = 1000 * ((firing.endedAt ?? Infinity) + marginSeconds);
   const params = {
     ...Object.fromEntries(variables),

@@ -28,7 +28,7 @@ const thresholdColor = '#ef4444';
 type Drawn = Pick<Rule, 'name' | 'query' | 'labels' | 'duration'>;
 
 /** The remaining budget, if this is the burn-rate alert of an SLO. */
-function budgetOf({ query }: Drawn): string | undefined {
+export function budgetOf({ query }: Pick<Rule, 'query'>): string | undefined {
   const selector = selectorsOf(query)[0]?.selector ?? '';
   const budget = selector.replace(/^slo:sli_error:ratio_rate\w+/, 'slo:period_error_budget_remaining:ratio');
   return budget === selector ? undefined : budget;
@@ -126,7 +126,7 @@ function History({ rule, labels = {}, data }: { rule: Drawn; labels?: Labels; da
       lines,
       exemplars: [],
       isStacked: false,
-      startsAtZero: false,
+      startsAtZero: budget !== undefined,
       hasTimeline: true,
       unit: budget ? 'ratio' : unitOf(condition.value),
     };
@@ -148,7 +148,7 @@ function History({ rule, labels = {}, data }: { rule: Drawn; labels?: Labels; da
           {values.length === 0 ? (
             <NoSeries expr={condition.value} grid={grid} />
           ) : (
-            ' Drag across the graph to see what changed.'
+            matchMedia('(pointer: coarse)').matches || ' Drag across the graph to see what changed.'
           )}
           {values.length > linesMax && ` Showing ${linesMax} of ${formatCount(values.length)} series.`}
         </span>
