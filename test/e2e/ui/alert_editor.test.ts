@@ -214,7 +214,7 @@ describe('the path of an alert', { skip: withoutBrowser }, () => {
     await follow('Open');
     await see(/HTTP status 503/);
     await settle('links');
-    await follow('docs/troubleshoot/nodes.md#no-leader');
+    await follow('Runbook');
     await page.locator('h2[aria-current]', { hasText: 'No leader' }).waitFor();
     await settle('runbook');
     await page.goBack();

@@ -103,6 +103,7 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
       Rules: 'No rules',
       Targets: 'No active targets',
       Discovery: 'No targets discovered',
+      Usage: 'Query activity',
       Cardinality: 'No active series',
     };
     for (const [name, text] of Object.entries(emptyStates)) {
@@ -127,6 +128,7 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     });
     await page.goto(`${url}/query?g0.expr=1`);
     await page.getByRole('alert').getByText('Incomplete result').waitFor();
+    await page.getByRole('link', { name: 'Targets' }).click();
     await page.getByRole('link', { name: 'Discovery' }).click();
     await see('Discovery is failing on a');
     await page.getByRole('link', { name: 'Cluster' }).click();
@@ -183,8 +185,7 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
       });
       await route.fulfill({ response });
     });
-    await page.goto(`${url}/status`);
-    await page.getByRole('link', { name: 'Pushgateway' }).click();
+    await page.goto(`${url}/push-groups`);
     const row = page.locator('main .list-row', { hasText: 'host.name=ü' });
     await row.waitFor();
     assert.deepEqual(await accessibilityFindings(page), []);

@@ -63,6 +63,9 @@ function OneFiring({ labels, at }: { labels: Labels; at?: number }) {
       {expr && !isAlertmanagerOnly && (
         <RuleGraph rule={rule ?? { name: labels['alertname'] ?? '', query: expr }} alert={firing} />
       )}
+      {!expr && !isAlertmanagerOnly && (
+        <p className="muted">There is no graph, because none of the rules that you see defines this alert.</p>
+      )}
       {notices}
       {!isAlertmanagerOnly && <Causes incident={incident} />}
       <BeganWithIt incident={incident} />

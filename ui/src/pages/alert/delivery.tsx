@@ -26,7 +26,8 @@ export function Deliveries({
     { fingerprint: routed?.fingerprint },
     { enabled: Boolean(routed) },
   );
-  const deliveries = query.data?.data[0]?.deliveries ?? [];
+  const deliveries =
+    query.data?.data.find(({ fingerprint }) => fingerprint === routed?.fingerprint)?.deliveries ?? [];
   const inhibitors = alerts.filter(
     (other) => other.routed && routed?.status.inhibitedBy.includes(other.routed.fingerprint),
   );
