@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
-import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { IngestOutcome } from '../../storage/ingest/index.ts';
 import { SampleVerdict } from '../../storage/tsdb/index.ts';
 import { storeScrape } from './store_scrape.ts';
@@ -42,4 +42,35 @@ test('a batch delayed past the next scrape is stored out of order, but not one t
   };
   assert.deepEqual([await writesAfter(5_500), await writesAfter(100)], [[false, true], [false]]);
   assert.deepEqual(await writesAfter(-30_000, 5_500), [false, true], 'set back while the batch waited');
+});
+
+test('a late scrape is stored although the next one follows at once and overtakes it', async () => {
+  const stored: number[] = [];
+  const retried = Promise.withResolvers<void>();
+  const ingest = async ({ timestamps: [timeMs = 0] }: WriteBatch, origin?: { kind: string }) => {
+    if (timeMs === 4_900) await retried.promise;
+    const isRefused = origin?.kind === 'scrape' && stored.some((one) => one > timeMs);
+    if (!isRefused) stored.push(timeMs);
+    return { outOfOrder: Number(isRefused), tooOld: 0, unavailable: 0 } as IngestOutcome;
+  };
+  let nowMs = 0;
+  const clock = { ...systemClock, nowMs: () => nowMs, monotonicMs: () => 0 };
+  const sink = {
+    router: { ingest },
+    clock,
+    intervalMs: 5_000,
+    epoch: 1,
+    hasMoved: () => false,
+    isStopping: () => false,
+  };
+  const scrapeAt = (timeMs: number): Promise<unknown> => {
+    nowMs = timeMs;
+    const builder = new WriteBatchBuilder();
+    builder.add(Labels.fromRecord({ __name__: 'up' }), timeMs, 1);
+    return storeScrape(builder.finish(), sink, 0);
+  };
+  await Promise.all([scrapeAt(4_900), scrapeAt(5_000).then(() => retried.resolve())]);
+  // The clock is set back.
+  await scrapeAt(1_000);
+  assert.deepEqual(stored, [5_000, 4_900]);
 });

@@ -16,6 +16,8 @@ export interface ScrapeSink {
   /** Whether another node has taken the target over. */
   readonly hasMoved: () => boolean;
   readonly isStopping: () => boolean;
+  /** The time of the newest scrape that was passed to the router. */
+  newestMs?: number;
 }
 
 /**
@@ -33,11 +35,15 @@ export async function storeScrape(
   const { router, clock, intervalMs, epoch, hasMoved, isStopping } = sink;
   const startMs = clock.monotonicMs();
   const elapsedMs = (): number => clock.monotonicMs() - startMs;
+  const scrapeMs = batch.timestamps.at(-1) ?? 0;
+  // After the clock is set back, earlier scrapes do not count as newer.
+  sink.newestMs = (sink.newestMs ?? 0) > clock.nowMs() ? scrapeMs : Math.max(sink.newestMs ?? 0, scrapeMs);
   let outcome = await router.ingest(batch, { kind: 'scrape', lastDeletion });
   let { isHeld } = outcome;
   // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
-  const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - (batch.timestamps.at(-1) ?? 0));
-  const isDelayed = (): boolean => ageMs() >= intervalMs / 2;
+  const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - scrapeMs);
+  // After a stall, the next scrape may follow at once.
+  const isDelayed = (): boolean => ageMs() >= intervalMs / 2 || (sink.newestMs ?? 0) > scrapeMs;
   const wasOvertaken = (): boolean => isRefusedAsOld(batch, outcome) && (hasMoved() || isDelayed());
   const isPending = (): boolean =>
     outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
