@@ -13,8 +13,10 @@ class Owner {
   /** The effects that have not been carried out. */
   effects: Effect[] = [];
   #version = 0;
+  readonly #inheritedEpoch: number | undefined;
 
-  constructor(inSync: readonly string[] = ['a', 'b']) {
+  constructor(inSync: readonly string[] = ['a', 'b'], inheritedEpoch?: number) {
+    this.#inheritedEpoch = inheritedEpoch;
     this.table({ inSync });
   }
 
@@ -30,12 +32,12 @@ class Owner {
     }
   }
 
-  table(entry: Partial<ShardEntry>, demoted: string[] = []): void {
+  table(entry: Partial<ShardEntry>, demoted: string[] = [], more: object = {}): void {
     const shards = [
       { owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [], ...entry },
     ];
     const cluster = { self: 'a', table: { version: ++this.#version, shards }, live: ['a', 'b'], demoted };
-    this.step({ type: 'cluster', cluster, inheritedEpoch: undefined });
+    this.step({ type: 'cluster', cluster: { ...cluster, ...more }, inheritedEpoch: this.#inheritedEpoch });
   }
 
   write(isBlock = false): void {
@@ -233,4 +235,96 @@ test('writes wait for a demoted follower only while it may serve queries by the 
   owner.tick();
   owner.write();
   assert.deepEqual(owner.settled, ['1', '2']);
+});
+
+test('a confirmation from an earlier stream acknowledges nothing', () => {
+  const owner = new Owner();
+  owner.sync(0);
+  owner.write();
+  const [first = assert.fail(), second = assert.fail()] = owner.take('send');
+  owner.step({ ...first, type: 'failed' });
+  owner.runTimers();
+  owner.sync(0);
+  owner.step({ ...second, type: 'stored' });
+  assert.deepEqual(owner.settled, []);
+});
+
+test('writes wait for a proposed replica until a later removal has voided the proposal', () => {
+  const owner = new Owner(['a']);
+  owner.turn();
+  owner.sync(0);
+  owner.deliver();
+  owner.write();
+  assert.deepEqual(owner.tick(), [], 'it lacks an acknowledged write');
+  owner.deliver();
+  assert.deepEqual([owner.tick(), owner.tick()], [['join'], []]);
+  owner.write();
+  owner.table({ inSync: ['a'], lastLeave: 1 });
+  assert.deepEqual([owner.tick(true), owner.settled], [['leave'], ['1']]);
+  owner.table({ inSync: ['a'], lastLeave: 3 });
+  assert.deepEqual(owner.settled, ['1', '2']);
+});
+
+test('a restarted owner waits for every replica until it has voided what it may have proposed', () => {
+  const owner = new Owner(['a'], 1);
+  owner.write();
+  assert.deepEqual([owner.tick(), owner.settled], [['leave'], []]);
+  owner.table({ inSync: ['a'], lastLeave: 2 });
+  assert.deepEqual(owner.settled, ['1']);
+});
+
+test('a follower that has caught up does not join with another disk, or with a pending handoff', () => {
+  const proposals = (entry: Partial<ShardEntry>, cluster: object): string[] => {
+    const owner = new Owner(['a']);
+    owner.turn();
+    owner.sync(0);
+    owner.deliver();
+    owner.table({ inSync: ['a'], ...entry }, [], cluster);
+    return owner.tick();
+  };
+  assert.deepEqual(
+    [proposals({}, {}), proposals({}, { disks: new Map([['b', 7]]) }), proposals({ holders: ['b'] }, {})],
+    [['join'], [], []],
+  );
+});
+
+test('a waiting write fails at a new epoch, at a stop, and when its follower is dropped without a quorum', () => {
+  const changes: ((owner: Owner) => void)[] = [
+    (owner) => owner.table({ epoch: 3 }),
+    (owner) => owner.step({ type: 'stop' }),
+    (owner) => owner.table({ replicas: ['a'], inSync: ['a'] }, [], { isProvisional: true }),
+  ];
+  for (const change of changes) {
+    const owner = new Owner();
+    owner.write();
+    change(owner);
+    assert.deepEqual(owner.settled, ['no 1']);
+  }
+});
+
+test('after a move, writes wait until every former replica knows of it or its table has expired', () => {
+  for (const expires of [false, true]) {
+    const owner = new Owner(['a', 'b', 'c']);
+    const moveTo = (...inSync: string[]): void => {
+      owner.take('fenceProbe');
+      owner.table({ replicas: inSync, inSync }, [], { live: ['a', 'b', 'c'] });
+    };
+    moveTo('a', 'c');
+    const [expiryOfFirst = assert.fail()] = owner.take('after');
+    moveTo('a');
+    owner.write();
+    const probes = owner.take('fenceProbe');
+    for (const probe of probes) owner.step({ ...probe, delivery: probe.node === 'c' ? 'stale' : 'failed' });
+    owner.step(expiryOfFirst.event);
+    assert.deepEqual(owner.settled, []);
+    if (expires) owner.runTimers();
+    else for (const probe of probes) owner.step({ ...probe, delivery: 'stale' });
+    assert.deepEqual(owner.settled, ['1']);
+  }
+});
+
+test('a sync must cover the records that were dropped from the queue', () => {
+  const owner = new Owner(['a']);
+  owner.write();
+  assert.equal(owner.follower.queuedAfter, 1);
 });

@@ -194,6 +194,7 @@ function beginFence(state: ReplicaState, before: ShardEntry): void {
   const isGone = (node: string): boolean => !entry.replicas.includes(node) && !entry.inSync.includes(node);
   const nodes = new Set(before.inSync.filter((node) => isGone(node) && cluster.live.includes(node)));
   if (nodes.size === 0) return;
+  for (const node of state.fence?.nodes ?? []) nodes.add(node);
   const fence = { epoch: entry.epoch, nodes, writes: state.fence?.writes ?? [] };
   state.fence = fence;
   effects.push({ type: 'after', delayMs: tableValidMs, event: { type: 'fenceExpired', fence } });
