@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
-import { StoreTime } from './store_time.ts';
+import { MemoryDisk } from '../testing/memory_engine.ts';
+import { inheritStoreTime, StoreTime } from './store_time.ts';
 
 test('what a store retains follows its present limits, and what it has expired stays', () => {
   const rules = { retentionMs: 100 };
@@ -20,4 +21,59 @@ test('what a store retains follows its present limits, and what it has expired s
   assert.deepEqual([time.retainedFromMs(6000), time.expiredBeforeMs], [500, 950]);
   time.noteExpiredEarly(700);
   assert.equal(time.retainedFromMs(0), 700);
+});
+
+function running(rules: { retentionMs: number; confirmedLongestMs?: number }) {
+  const now = { wallMs: 1e6, upMs: 0, agreedMs: Infinity };
+  const clock = {
+    ...systemClock,
+    nowMs: () => now.wallMs + now.upMs,
+    monotonicMs: () => now.upMs,
+    confirmedMs: () => now.agreedMs,
+  };
+  return { now, time: new StoreTime(clock, rules) };
+}
+
+test('a new store deletes nothing for a minute, and no store goes beyond the time that the cluster confirms', () => {
+  const { now, time } = running({ retentionMs: 0 });
+  time.start(-Infinity);
+  now.upMs = 59_999;
+  assert.equal(time.deletionMs, -Infinity);
+  now.upMs++;
+  assert.deepEqual(
+    [time.deletionMs, time.flushMs, time.retainedFromMs(0)],
+    [1_060_000, 1_060_000, -Infinity],
+  );
+  now.agreedMs = 5;
+  assert.equal(time.deletionMs, 5);
+});
+
+test('a second jump of the clock is not confirmed by the wait for the first', () => {
+  const { now, time } = running({ retentionMs: 100 });
+  time.start(0);
+  assert.equal(time.deletionMs, 0);
+  Object.assign(now, { wallMs: 1e9, upMs: 100 });
+  assert.equal(time.deletionMs, 1e6 + 100);
+});
+
+test('a store that receives a shard learns what has expired, and keeps the longest retention of the two', async () => {
+  const stored = async (confirmedLongestMs: number, expiredMs: number) => {
+    const [{ time }, engine] = [
+      running({ retentionMs: 0, confirmedLongestMs }),
+      await new MemoryDisk().openEngine(''),
+    ];
+    time.start(1_000);
+    for (const beforeMs of [expiredMs, 1]) time.noteExpiredEarly(beforeMs, 5_000);
+    await engine.write(time.record(), true);
+    return engine;
+  };
+  const [from, to] = [await stored(10, 700), await stored(20, 300)];
+  await inheritStoreTime(from, to);
+  const rules = { retentionMs: 0, confirmedLongestMs: 0 };
+  const { time } = running(rules);
+  await time.load(to);
+  assert.deepEqual(
+    [time.expiredBeforeMs, time.retainedFromMs(5_000), rules.confirmedLongestMs],
+    [700, 700, 20],
+  );
 });

@@ -69,6 +69,8 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   const { cluster, world } = clients;
   const isReal = async ({ cause }: KnownGap): Promise<boolean> => {
     if (cause === 'total_restarted') return cluster.wasForkedSince(0);
+    // The replica that could have verified a restarted one is gone. The model still requires every sample.
+    if (cause === 'unverified') return cluster.causes.has(/^(lose|restoreCopy|damageRaftLog)/, 0);
     // No history cuts the power of a shard's last replica.
     if (cause !== 'not_scraped') return false;
     const atMs = world.clock.nowMs();
@@ -78,8 +80,10 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   };
   const isDestroyed = (gap: KnownGap): boolean =>
     shardsOf(clients, gap).every((shard) => cluster.destroyed.has(shard));
-  for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isDestroyed(one)) ?? []) {
-    if (isLoss(gap)) acceptLoss(clients, gap);
+  const isFinal = (gap: KnownGap): boolean =>
+    gap.cause === 'unverified' ? !gap.nodes?.length : isDestroyed(gap);
+  for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isFinal(one)) ?? []) {
+    if (isLoss(gap) && isDestroyed(gap)) acceptLoss(clients, gap);
     else if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
     await node.use(({ gaps }) => gaps.change((all) => all.filter((one) => gapId(one) !== gapId(gap))));
     clients.count(`gaps ${gap.cause}`);
