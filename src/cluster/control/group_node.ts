@@ -380,6 +380,7 @@ export class GroupNode {
     const changes = new Set<ControlChange>();
     if (effect.kind === 'restore') {
       const { snapshot } = effect;
+      this.#replayBefore(snapshot);
       const disks = this.state.members.map(({ id }) => markedDisk(this.state, id));
       this.state.restore(snapshot.state);
       this.#applied = { index: snapshot.lastIndex, term: snapshot.lastTerm };
@@ -405,6 +406,17 @@ export class GroupNode {
       this.#raft.step({ kind: 'compact', index, state: this.state.snapshot() });
     }
     return changes;
+  }
+
+  /** The log from the disk shows with whom this node was in sync, even if a snapshot is about to replace it. */
+  #replayBefore({ lastIndex }: Snapshot): void {
+    if (this.verifications.hasCaughtUp) return;
+    for (const entry of this.#stored.entries) {
+      if (entry.index <= this.#applied.index || entry.index > lastIndex || entry.command.length === 0)
+        continue;
+      this.state.apply(decodeCommand(entry.command));
+      this.verifications.applied(entry, this.state.table, []);
+    }
   }
 
   #noteIfCurrent(): void {

@@ -18,6 +18,12 @@ const keyOf = (nodeId: string): string => `handoff/${nodeId}`;
 export const handoffStartMs = (state: Entries, nodeId: string): number =>
   Number(new TextDecoder().decode(state.get('feature', keyOf(nodeId))?.payload));
 
+/** For a table that no command has led to. */
+export const forgetHandoffStarts = (nodeIds: readonly string[]): ControlCommand => ({
+  kind: 'updateEntries',
+  updates: nodeIds.map((id) => ({ space: 'feature', remove: keyOf(id) })),
+});
+
 /** The entries to put after the command has led from one table to the other. */
 export function handoffStarts(
   state: Entries,

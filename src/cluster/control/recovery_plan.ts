@@ -11,6 +11,7 @@ import { provisionalTable } from '../ring/provisional.ts';
 import type { ShardEntry, ShardTable } from '../ring/shard_table.ts';
 import type { ControlState } from './control_state.ts';
 import { changeGaps } from './gap_entries.ts';
+import { forgetHandoffStarts } from './handoff_starts.ts';
 import { withLostShards } from './lost_shards.ts';
 
 /**
@@ -115,6 +116,7 @@ export function planRecovery(input: RecoveryInput): {
     withLostShards(gaps, table, { ...input, gone, emptied }),
   );
   if (losses !== undefined) state.apply(losses);
+  state.apply(forgetHandoffStarts(ids));
   state.table = recoveredTable(table, { owners, lost, step });
   state.members = state.members.filter(({ id }) => !gone.includes(id));
   const generation = generationOf(Math.max(...reports.map(({ term }) => term))) + step;

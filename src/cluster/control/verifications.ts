@@ -35,6 +35,10 @@ export class Verifications {
     this.since = since;
   }
 
+  get hasCaughtUp(): boolean {
+    return this.#hasCaughtUp;
+  }
+
   get isDone(): boolean {
     return this.#hasCaughtUp && this.#states.length === 0;
   }

@@ -178,7 +178,9 @@ test('a survivor that restarts among empty nodes keeps working, with its silence
     await Promise.all([survivor, ...lost].map((node) => node.start()));
     await scene.cluster.pause(40_000);
     await scene.assertWorks(survivor);
-    await scene.assertWhole((await scene.recover(survivor)).lostShards);
+    await scene.recover(survivor);
+    // No replica is left that could verify its own.
+    await scene.assertWhole([...Array(shards).keys()]);
   }));
 
 test('an alert that began to fire without a quorum keeps firing through the recovery', () =>
