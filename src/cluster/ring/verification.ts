@@ -14,6 +14,8 @@ export interface Verification {
   readonly peers: readonly string[];
   /** Those of them that have since lost their disk. */
   readonly emptied: readonly string[];
+  /** The in-sync set when this replica was last in it. Each member has all that it had. */
+  readonly equals: readonly string[];
   /** A handoff up to this epoch may have gone to the former disk. */
   readonly epoch: number;
 }
@@ -33,7 +35,7 @@ export type VerificationTask =
   | { readonly type: 'compare' | 'recordGap' | 'recordLastingGap'; readonly node: string }
   | { readonly type: 'reportLoss' | 'repeatHandoffs'; readonly node: '' };
 
-export const verified: Verification = { state: 'verified', peers: [], emptied: [], epoch: 0 };
+export const verified: Verification = { state: 'verified', peers: [], emptied: [], equals: [], epoch: 0 };
 
 /** Whether results from the replica need a warning. */
 export const isInDoubt = ({ state }: Verification): boolean => state === 'unverified' || state === 'behind';
@@ -70,9 +72,12 @@ function withEvidence(
         const doubt = isInDoubt(known)
           ? known
           : { ...withFormerTable(known, self, entry), epoch: known.epoch };
-        return without(doubt, entry.epoch > doubt.epoch ? pendingHandoffs : []);
+        return without({ ...doubt, equals: inSync }, entry.epoch > doubt.epoch ? pendingHandoffs : []);
       }
-      return pendingHandoffs.includes(self) ? without(known, [...inSync, ...pendingHandoffs]) : verified;
+      const isReplaced = except(known.equals, known.emptied).some((node) => inSync.includes(node));
+      return pendingHandoffs.includes(self) && !isReplaced
+        ? without(known, [...inSync, ...pendingHandoffs])
+        : verified;
     }
     case 'synced':
       return isInDoubt(known) ? known : verified;
@@ -121,7 +126,13 @@ function withFormerTable(known: Verification, self: string, entry: ShardEntry): 
   const peers = except([...new Set([...known.peers, ...inSync, ...pendingHandoffs])], [self]);
   return peers.length === 0
     ? verified
-    : { state: 'unverified', peers, emptied: except(known.emptied, inSync), epoch: entry.epoch };
+    : {
+        state: 'unverified',
+        peers,
+        emptied: except(known.emptied, inSync),
+        equals: inSync,
+        epoch: entry.epoch,
+      };
 }
 
 /** The data of these nodes is accounted for. A new disk says nothing about the former one. */

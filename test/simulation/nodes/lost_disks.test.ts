@@ -96,15 +96,15 @@ class Scene {
     return (await node.services?.recovery.run(gone, true)) as RecoveryPlan;
   }
 
-  /** Only `lostShards` have a gap. Each node has the silence and all other samples, and no notification was repeated. */
-  async assertWhole(lostShards: readonly number[]): Promise<void> {
+  /** Only `lostShards` lack samples. Each node has the silence and all other samples, and no notification was repeated. */
+  async assertWhole(lostShards: readonly number[], withGap = lostShards): Promise<void> {
     await this.cluster.whole();
     await this.cluster.pause(30_000);
     const gaps = this.cluster.withData[0]?.services?.gaps;
     const lost = gaps?.list.filter(isLoss) ?? [];
     assert.deepEqual(
       [...Array(shards).keys()].filter((shard) => lost.some((gap) => hasShard(gap, shard))),
-      lostShards,
+      withGap,
     );
     await gaps?.change(() => []);
     await this.cluster.pause(1_000);
@@ -178,9 +178,8 @@ test('a survivor that restarts among empty nodes keeps working, with its silence
     await Promise.all([survivor, ...lost].map((node) => node.start()));
     await scene.cluster.pause(40_000);
     await scene.assertWorks(survivor);
-    await scene.recover(survivor);
     // No replica is left that could verify its own.
-    await scene.assertWhole([...Array(shards).keys()]);
+    await scene.assertWhole((await scene.recover(survivor)).lostShards, [...Array(shards).keys()]);
   }));
 
 test('an alert that began to fire without a quorum keeps firing through the recovery', () =>
