@@ -197,3 +197,15 @@ test('a witness that joins a quiet cluster becomes a member, though no shard mov
   );
   assert.equal(world.next(), undefined);
 });
+
+test('a replica that is down stays in sync while the only other one may have an empty disk to report', () => {
+  const world = new World(2);
+  const inSyncAfter = (alive: Parameters<TableKeeper['setAlive']>[0]): string[] => {
+    world.keeper.setAlive(alive);
+    while (world.next(20) !== undefined);
+    return [...new Set(world.table?.shards.map(({ inSync }) => inSync.toSorted().join('')))].sort();
+  };
+  assert.deepEqual(inSyncAfter(facts('a', 'b', 'c')), ['ab', 'ac', 'bc']);
+  assert.deepEqual(inSyncAfter([{ ...factsOfId('b'), lacksState: true }, factsOfId('c')]), ['ab', 'bc', 'c']);
+  assert.deepEqual(inSyncAfter(facts('b', 'c')), ['b', 'bc', 'c']);
+});

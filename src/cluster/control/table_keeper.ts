@@ -133,10 +133,7 @@ export class TableKeeper {
       return undefined;
     const previous = state.table ?? emptyTable(this.#firstShards());
     if (this.#proposedVersion > previous.version && this.#proposedTicks < proposalTicks) return undefined;
-    const inputs = [
-      previous.version,
-      ...members.flatMap(({ id, zone, standing, isStopping }) => [id, zone, standing, isStopping]),
-    ].join(' ');
+    const inputs = [previous.version, ...members.flatMap((member) => Object.values(member))].join(' ');
     // Computing a ring is too expensive to repeat at every tick of a quiet cluster.
     if (inputs === this.#settled && known === state.members) {
       if (this.#downSince.size === 0)
@@ -224,6 +221,7 @@ export class TableKeeper {
         zone: member.zone,
         standing: this.#hasLossToReport(member, table) ? 'expected' : this.#standing(member),
         isStopping: stopping.has(member.id),
+        lacksState: this.#lacksState(member.id),
       }));
     if (ring.some(({ standing }) => standing === 'present')) return ring;
     // Draining members keep their shards if no other node can take them.

@@ -17,6 +17,8 @@ export interface RingMember {
   readonly standing: Standing;
   /** It keeps its replicas, and owns only the shards that no other in-sync replica can. */
   readonly isStopping?: boolean;
+  /** It may have an empty disk that it has not reported yet. */
+  readonly lacksState?: boolean;
 }
 
 /**
@@ -60,6 +62,7 @@ export function hasTemporaryOwner({ replicas, holders }: ShardEntry, copies: num
 class Ring {
   readonly present: readonly string[];
   readonly zoneOf: ReadonlyMap<string, string>;
+  readonly withoutState: ReadonlySet<string>;
   readonly #standings: ReadonlyMap<string, Standing>;
   readonly #stopping: ReadonlySet<string>;
 
@@ -67,6 +70,7 @@ class Ring {
     const sorted = members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
     this.#standings = new Map(sorted.map(({ id, standing }) => [id, standing]));
     this.#stopping = new Set(sorted.filter(({ isStopping }) => isStopping).map(({ id }) => id));
+    this.withoutState = new Set(sorted.filter(({ lacksState }) => lacksState).map(({ id }) => id));
     this.present = [...this.#standings.keys()].filter((id) => this.is(id, 'present'));
     // The slash keeps zone names distinct from node IDs, which have none.
     this.zoneOf = new Map(sorted.map(({ id, zone }) => [id, zone === '' ? id : `/${zone}`]));
@@ -157,8 +161,18 @@ class ShardChange implements ShardNeed {
     return { previous, candidates: stale.length > 0 ? stale : present };
   }
 
+  /** An empty disk must not become the last in-sync replica: its report would declare lost what a node that is down still has. */
+  #awaitsReport(): boolean {
+    const { withoutState } = this.#ring;
+    const mayHaveData = (id: string): boolean => this.#ring.knows(id) && !withoutState.has(id);
+    return (
+      this.#survivors.length > 0 && !this.#survivors.some(mayHaveData) && this.#entry.inSync.some(mayHaveData)
+    );
+  }
+
   next(replicas: readonly string[], owner: string): ShardEntry {
     const entry = this.#entry;
+    if (this.#awaitsReport()) return entry;
     const inSync = this.#inSync(replicas, owner);
     const left = this.#goesOn(replicas) ? [] : entry.inSync;
     const holders = [...new Set([...left, ...entry.holders])].filter(

@@ -12,6 +12,12 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'src/cluster/control/table_keeper.test.ts', [
+    'an unreported empty disk becomes the last replica',
+    'cluster/ring/table',
+    'if (this.#awaitsReport()) return entry;',
+    '',
+  ]),
   ...noticedBy(
     'sync',
     'test/stress/durability/stores.test.ts',
