@@ -87,7 +87,10 @@ export class VirtualCluster {
       bucket: this.bucket,
       log,
       onTable: (table) => this.#saw(table),
-      onGap: (gap) => this.gaps.set(gapId(gap), gap),
+      onGap: (gap) => {
+        if (!this.gaps.has(gapId(gap))) this.note(`gap ${gapId(gap)} ${JSON.stringify(gap)}`);
+        this.gaps.set(gapId(gap), gap);
+      },
     };
   }
 
@@ -196,11 +199,15 @@ export class VirtualCluster {
     return delay(this.world.clock, ms);
   }
 
-  /** Rejects if the condition is not met within five minutes, or a check fails meanwhile. */
-  async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-    const endMs = this.world.clock.monotonicMs() + untilMs;
+  /** Rejects if the condition is not met in time, or a check fails meanwhile. */
+  async until(
+    what: string,
+    isSo: () => boolean | Promise<boolean>,
+    withinMs: number = untilMs,
+  ): Promise<void> {
+    const endMs = this.world.clock.monotonicMs() + withinMs;
     while (this.faults.length === 0 && !(await isSo())) {
-      if (this.world.clock.monotonicMs() > endMs) this.fault(`not within ${untilMs} ms: ${what}`);
+      if (this.world.clock.monotonicMs() > endMs) this.fault(`not within ${withinMs} ms: ${what}`);
       await this.pause(lookMs);
     }
     if (this.faults.length > 0) throw new Error(this.faults[0]);

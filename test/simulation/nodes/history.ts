@@ -64,6 +64,7 @@ export interface HistoryResult {
 }
 
 const queryPauseMsMax = 3_000;
+const gapsEndMs = 60_000;
 const agreeMs = 10_000;
 const splitShardsMax = 16;
 /** After these a node lacks only what was written meanwhile. */
@@ -225,6 +226,11 @@ class History {
     kinds: readonly (typeof queryKinds)[number][],
   ): Promise<void> {
     for (const node of nodes) {
+      const hasNoGap = async (): Promise<boolean> => {
+        await acceptRealGaps(this.#clients, node).catch(() => undefined);
+        return node.services?.gaps.list.length === 0;
+      };
+      await this.#cluster.until('the gaps without a loss end', hasNoGap, gapsEndMs);
       await this.#cluster.until(`complete scrapes at ${node.id}`, async () => {
         await acceptRealGaps(this.#clients, node).catch(() => undefined);
         return this.#operator.checkDeletedScrapes(node);

@@ -75,19 +75,23 @@ test('a scrape by another cluster with the same job and target pauses nothing', 
 });
 
 test('2,100 groups that are wiped just before a crash go stale', () =>
-  RulesScene.run({ flags, sections: { global } }, async (scene) => {
-    const { cluster, node } = scene;
-    const gateway = await gatewayOf(node);
-    await Promise.all(Array.from({ length: 2_100 }, (_, i) => push(gateway, `j${i}`)));
-    await cluster.pause(6_000);
-    assert.deepEqual(await scene.query('count(value)'), ['2100']);
-    gateway.replica.sample = async () => undefined;
-    await gateway.wipe();
-    node.kill();
-    await node.start();
-    await cluster.pause(15_000);
-    assert.deepEqual(await scene.query('count(value)'), []);
-  }));
+  // The markers of each group are one write, so a slow disk would decide the time.
+  RulesScene.run(
+    { flags, sections: { global }, pace: { lateMs: 20, copyMs: 0, diskMs: 20 } },
+    async (scene) => {
+      const { cluster, node } = scene;
+      const gateway = await gatewayOf(node);
+      await Promise.all(Array.from({ length: 2_100 }, (_, i) => push(gateway, `j${i}`)));
+      await cluster.pause(6_000);
+      assert.deepEqual(await scene.query('count(value)'), ['2100']);
+      gateway.replica.sample = async () => undefined;
+      await gateway.wipe();
+      node.kill();
+      await node.start();
+      await cluster.pause(15_000);
+      assert.deepEqual(await scene.query('count(value)'), []);
+    },
+  ));
 
 test('a deleted group goes stale after a partition, even if the record of its removal has expired', () =>
   RulesScene.run({ nodes: 3, flags, sections: { global } }, async (scene) => {
