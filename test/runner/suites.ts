@@ -103,6 +103,15 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     description: 'Builds the archive and the .deb, and runs them in bare Debian containers; needs Docker',
     program: ['--test', 'test/e2e/package/standalone.it.ts'],
   },
+  systemd: {
+    description: 'Builds the .deb, and runs it under systemd; needs root, debootstrap and systemd-nspawn',
+    program: ['--test', 'test/e2e/package/systemd.it.ts'],
+  },
+  ingestion: {
+    description:
+      'OTLP, remote write and scrapes beside Prometheus 3.12, with each feature flag; needs TORCHRING_PROMETHEUS',
+    program: ['--test', 'test/compatibility/peers/ingestion.it.ts'],
+  },
   chart: {
     description: 'The Helm chart on a Kubernetes node (--install-only); needs Docker and TORCHRING_KUBE_UP',
     program: ['test/e2e/kubernetes/cluster.ts'],

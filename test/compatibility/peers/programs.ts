@@ -1,8 +1,8 @@
 /** The real programs, from `npm run peers` or TORCHRING_PEERS_DIR. */
 import { execFile } from 'node:child_process';
-import { basename, join, resolve } from 'node:path';
+import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
-import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
+import { peerPath } from '../../../src/lib/base/testing/peer.ts';
 import { Server } from '../../harness/child.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 
@@ -19,7 +19,7 @@ export function startReal(
 ): Promise<Server> {
   const [name, address] = [basename(program), `127.0.0.1:${port}`];
   const words = [`--web.listen-address=${address}`, ...flags];
-  const options = { executable: resolve(peersDirectory, program), readyPath, within };
+  const options = { executable: peerPath(program), readyPath, within };
   const server = new Server(name, words, join(testDirectory(context), 'log'), address, options);
   context.after(() => server.kill());
   return server.restart();
@@ -31,7 +31,7 @@ export async function realTool(
   arguments_: readonly string[],
   input = '',
 ): Promise<{ exitCode: number; output: string }> {
-  const done = promisify(execFile)(join(peersDirectory, program), arguments_);
+  const done = promisify(execFile)(peerPath(program), arguments_);
   done.child.stdin?.end(input);
   try {
     const { stdout, stderr } = await done;

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { endProcess, peersDirectory } from '../../../src/lib/base/testing/peer.ts';
+import { endProcess, peerPath } from '../../../src/lib/base/testing/peer.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { type Reply, startDnsServer, type Zone } from '../../../src/lib/http/testing/dns_server.ts';
 import { query } from '../../harness/api.ts';
@@ -74,7 +74,7 @@ async function start(context: TestContext, files: Partial<typeof usualFiles>, jo
   ];
   // The official builds have no cgo.
   const env = { ...process.env, GODEBUG: 'netdns=go' };
-  const peer = spawn('unshare', [...words, join(peersDirectory, 'prometheus'), ...flags], {
+  const peer = spawn('unshare', [...words, peerPath('prometheus'), ...flags], {
     env,
     stdio: 'ignore',
   });

@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePorts } from './ports.ts';
 
@@ -23,6 +23,15 @@ export const skipWithoutPeers: string | false =
   peersDirectory === ''
     ? 'the real programs are missing: run npm run peers, or set TORCHRING_PEERS_DIR'
     : false;
+
+/** A binary that the tests use instead of Debian's Prometheus. */
+export const newerPrometheus: string | undefined = process.env['TORCHRING_PROMETHEUS'] || undefined;
+
+export function peerPath(program: string): string {
+  return program === 'prometheus' && newerPrometheus
+    ? resolve(newerPrometheus)
+    : resolve(peersDirectory, program);
+}
 
 const stopDeadlineMs = 10_000;
 
@@ -77,7 +86,7 @@ export async function startPeer(program: string, options: PeerOptions): Promise<
   const address = `127.0.0.1:${port}`;
   const configFlags = config === undefined ? [] : [`--config.file=${configFile}`];
   const child = spawn(
-    join(peersDirectory, program),
+    peerPath(program),
     [...configFlags, `--web.listen-address=${address}`, ...flags(directory)],
     { stdio: ['ignore', 'ignore', 'pipe'] },
   );
