@@ -388,7 +388,7 @@ export class World {
     }
   }
 
-  learn(id: string, evidence: Evidence, entry = this.entry): void {
+  learn(id: string, evidence: Evidence, entry: ShardEntry = this.entry): void {
     this.node(id).verification = verify(this.node(id).verification, id, entry, evidence);
   }
 

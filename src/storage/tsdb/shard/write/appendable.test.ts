@@ -16,14 +16,15 @@ const strict = {
 };
 
 test('each limit on the time of a sample includes its own millisecond', () => {
-  for (const [limits, timeMs, before, from] of [
+  const cases: [typeof strict, number, unknown, unknown][] = [
     [strict, 50, tooOld, 'inOrder'],
     [strict, 91, 'inOrder', tooFarInFuture],
     [{ ...strict, merge: true }, 10, tooOld, 'outOfOrder'],
     [{ ...strict, flushedEarlyMs: 40 }, 40, tooOld, 'outOfOrder'],
     [{ ...strict, outOfOrderWindowMs: 1 }, 30, tooOld, 'outOfOrder'],
     [{ ...strict, outOfOrderWindowMs: 1, lateMs: 70 }, 70, 'inOrder', 'anyOrder'],
-  ] as const)
+  ];
+  for (const [limits, timeMs, before, from] of cases)
     assert.deepEqual(
       [timeMs - 1, timeMs].map((ms) => appendable(ms, 0, limits, limits)),
       [before, from],
