@@ -2,7 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { drawHistory, type HistoryOptions, type HistoryResult, runHistory } from './history.ts';
 import type { Injury } from './injuries.ts';
+import { shrink } from './shrink.ts';
 import { allFeatures } from './workload/features.ts';
+import { World } from './world.ts';
 
 const seeds = 12;
 /** What the clients must have done with all features. */
@@ -74,4 +76,27 @@ test('samples that an owner without a quorum replicated are found after that own
   // The leader would usually move the shards away before their owner goes on without it.
   const flags = { 'cluster.demotion': 'false' };
   for (const seed of [2, 19]) await passed({ ...ofThree(seed, 3, 'loseAlone'), flags });
+});
+
+test('a task draws the same numbers, whatever is drawn elsewhere while it waits', async () => {
+  const drawn = (others: number): Promise<number> => {
+    const world = new World(1);
+    const task = world.task('fault', () => Promise.resolve().then(() => world.between(0, 1)));
+    for (let i = 0; i < others; i++) world.clock.after(world.between(0, 1), () => undefined);
+    return task;
+  };
+  assert.equal(await drawn(0), await drawn(3));
+});
+
+test('a schedule shrinks to what its failure needs', async () => {
+  const schedule: HistoryOptions = {
+    ...drawHistory(2),
+    features: allFeatures,
+    rounds: [['kill'], ['cut', 'pause']],
+  };
+  const { features, rounds, aimed } = await shrink(
+    schedule,
+    async (one) => one.rounds.flat().includes('pause') && one.features?.includes('splits') === true,
+  );
+  assert.deepEqual([features, rounds, aimed], [['splits'], [['pause']], []]);
 });

@@ -1,6 +1,7 @@
 /** Faults that random histories have found, each staged directly. `npm run test:mutations` runs them with their fix removed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { ClockMonitor } from '../../../src/cluster/clocks/clock_monitor.ts';
 import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { ledgerBatch } from './ledger.ts';
@@ -33,8 +34,12 @@ test('scrapes that are deleted just before their target moves are not taken for 
     assert.deepEqual([...cluster.gaps.values()], []);
   }));
 
-test('a node that starts with a wrong clock refuses no sample before it has compared it', () =>
+test('a node that starts with a wrong clock refuses no sample before it has compared it', ({ mock }) =>
   stage({}, async (cluster, node) => {
+    const reading = mock.method(ClockMonitor.prototype, 'reading', () => {
+      throw new Error('no response');
+    });
+    cluster.world.clock.after(4_000, () => reading.mock.restore());
     node.kill();
     node.clockOffsetMs = -86_400_000;
     await node.start();
@@ -43,7 +48,7 @@ test('a node that starts with a wrong clock refuses no sample before it has comp
       const body = encodeRemoteWrite(ledgerBatch(instances, cluster.world.clock.nowMs()));
       const response = node.receive((backend) => backend.write(body, 1, new AbortController().signal, {}));
       statuses.add((await response.catch(() => undefined))?.status);
-      await cluster.pause(50);
+      await cluster.pause(200);
     }
     assert.deepEqual([statuses.has(204), statuses.has(400)], [true, false]);
   }));
