@@ -1,5 +1,5 @@
 /** The verification of each of this node's replicas, as it follows from the Raft log and from comparisons. Pure. */
-import { type ShardEntry, type ShardTable } from '../ring/shard_table.ts';
+import type { ShardEntry, ShardTable } from '../ring/shard_table.ts';
 import {
   type Evidence,
   isInDoubt,

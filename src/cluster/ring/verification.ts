@@ -2,7 +2,7 @@
  * Whether a replica has what the shard table credits it with. After a start it may not: its disk may be an older copy.
  * Pure, and without a clock, since only evidence ends the doubt. docs/design/replication.md has the rules.
  */
-import { type ShardEntry, type ShardTable } from './shard_table.ts';
+import type { ShardEntry, ShardTable } from './shard_table.ts';
 
 export interface Verification {
   /**

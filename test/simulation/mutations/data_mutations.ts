@@ -55,7 +55,7 @@ export const dataMutations: readonly Mutation[] = [
   broken('sends the whole shard after every outage', sync('source.isOldest(from);', 'true;')),
   broken(
     'trusts an older copy of its disk',
-    inSource('storage/replication/repair/start_check')('result.isAhead && ', 'false && '),
+    inSource('storage/replication/sync/probe')('if (isAhead && ', 'if (false && '),
   ),
   broken('stays in sync without its disk', {
     file: 'control/control_state.ts',
@@ -114,6 +114,6 @@ export const dataMutations: readonly Mutation[] = [
   ),
   broken(
     'model: totals of deltas start again when their job is spread',
-    inSource('storage/replication/shard_actor')('earlierTotals: change.earlierTotals,', ''),
+    inSource('storage/replication/shard_actor')('earlierTotals: options?.earlierTotals,', ''),
   ),
 ];

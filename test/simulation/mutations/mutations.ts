@@ -275,7 +275,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'answers: a node without a majority does not say so',
-    edits: [{ file: view, find: 'isFrozen: !this.hasQuorum', replace: 'isFrozen: false' }],
+    edits: [{ file: view, find: 'lacksQuorum: !this.hasQuorum', replace: 'lacksQuorum: false' }],
   },
   {
     name: 'answers: what the table does not know of is read nowhere',

@@ -12,6 +12,34 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy(
+    'regression',
+    'test/simulation/nodes/authority.test.ts',
+    [
+      'a restart ends the doubt',
+      'cluster/verification_note',
+      'else note.replicas.since = saved;',
+      '',
+      'more restarts',
+    ],
+    ['a verified replica is not preferred', 'storage/shards/table_view', 'sure ?? ', '', 'prefer'],
+    ['the gaps of the Raft log are ignored', 'services/gaps/gap_keeper', '...logged, ', '', 'logins'],
+    [
+      'a probation delays the catch-up',
+      'cluster/health/health_keeper',
+      'facts.hasTrials === true',
+      'false',
+      'probation',
+    ],
+    ['an old gap leaves steps empty', 'query/serving/queries', ', gapsFromMs: spec.startMs', '', 'old gap'],
+    [
+      'a backfill leaves its gap',
+      'cli/commands/rules/backfill',
+      'if (fillsGaps) ',
+      'if (false) ',
+      'backfill',
+    ],
+  ),
   ...noticedBy('regression', 'src/cluster/control/table_keeper.test.ts', [
     'an unreported empty disk becomes the last replica',
     'cluster/ring/table',

@@ -154,7 +154,9 @@ scenario('queries prefer the verified replica', async (scene) => {
   await node.start();
   await cluster.pause(2_000);
   assert.equal(node.cluster?.verification.replicas.isDone, false);
-  assert.equal(await scene.read(), 'complete');
+  // A query of the past goes to the owners first.
+  const series = await leader.query('ledger[1d] offset -2h', scene.nowMs - 120 * minuteMs);
+  assert.equal(series?.flatMap(({ values }) => values).length, 2 * instances.length);
 });
 
 scenario('crashes of all nodes cause no warning', async (scene) => {
