@@ -26,7 +26,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     seedOption: '--first',
   },
   nodes: {
-    description: 'Whole nodes in the simulator (--seeds, --seed, --rounds)',
+    description: 'Whole nodes in the simulator (--seeds, --seed, --rounds, --shrink, --branches, --results)',
     program: ['test/simulation/nodes/run.ts'],
     seedOption: '--first',
   },
@@ -42,7 +42,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     seedOption: '--first',
   },
   mutations: {
-    description: 'That the simulators detect broken protocol rules (--only)',
+    description: 'That the simulators and tests detect broken rules (--only)',
     program: ['test/simulation/mutations/run.ts'],
   },
   cluster: {
