@@ -47,9 +47,9 @@ const each = (one: Verdict, prefix: string, names: string): Record<string, Verdi
 const [common, open, refused] = [verdict('common')(series), verdict('open')(), verdict('refused')()];
 
 const alertingPages =
-  'assets/:name alerts silences notifications routing runbook audit alertmanager-discovery';
+  'assets/:name alert alerts silences notifications routing runbook audit alertmanager-discovery';
 const otherPages = `explore query graph dashboards tsdb-status query-activity usage rules alert-editor targets
-  service-discovery push-groups senders cluster status config flags d/:uid d/:uid/:title`;
+  service-discovery push-groups senders slos cluster status config flags d/:uid d/:uid/:title`;
 
 /** A key without a method stands for all methods of its path. */
 const verdicts: Readonly<Record<string, Verdict>> = {
