@@ -19,6 +19,12 @@ export class SuggestingCommand extends Command {
 
   /** Commander would compare the value of `--name=value` too, and find nothing similar. */
   unknownOption(word: string): void {
-    refusals.unknownOption.call(this, word.replace(/=.*/s, ''));
+    const flag = word.replace(/=.*/s, '');
+    const takers = this.commands.filter(({ options }) => options.some(({ long }) => long === flag));
+    if (takers.length > 0)
+      this.error(
+        `error: unknown option '${flag}'; it belongs after a subcommand: ${takers.map((one) => one.name()).join(', ')}`,
+      );
+    refusals.unknownOption.call(this, flag);
   }
 }

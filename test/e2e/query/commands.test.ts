@@ -37,5 +37,6 @@ test('query prints what promtool prints', { skip: skipWithoutPeers }, async (con
     assert.equal(await run(words), `0 ${execFileSync(join(peersDirectory, 'promtool'), words)}`);
   }
   assert.match(await run(['query', 'instant', node.url, 'sum(']), /^1 .*parse error/);
+  assert.match(await run(['query', '--url=a', 'up']), /^2 .*after a subcommand: instant/);
   assert.match(await run(['query', 'instant']), /^2 .*<expr>/);
 });

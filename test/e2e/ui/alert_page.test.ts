@@ -180,6 +180,8 @@ describe("an alert's page", { skip: withoutBrowser }, () => {
     await settle('slo-form');
     await confirm('Save objective');
     await see(/overspent.*shop checkout.*100% left.*shop availability.*typo_total, which does not exist/);
+    await see('99.9% over 15 days');
+    assert.equal(await page.getByText('older events are not counted').count(), 0);
     await settle('slos');
     await button('Delete').click();
     await page.getByRole('dialog').waitFor();
@@ -315,6 +317,28 @@ describe("an alert's page", { skip: withoutBrowser }, () => {
       new Date(1000 * (start + offset)).toISOString().slice(11, 19),
     );
     assert.deepEqual(await page.locator('.alert-event time').allTextContents(), times);
+  });
+
+  test('a past outage of a young target keeps its cause, and each firing that began with it', async () => {
+    const [builder, start] = [new WriteBatchBuilder(), Math.floor(Date.now() / 1000) - 86_400];
+    for (let offset = -80; offset <= 400; offset += 5) {
+      const add = (labels: object, value: number) =>
+        builder.add(Labels.fromRecord({ job: 'young', ...labels }), 1000 * (start + offset), value);
+      add({ __name__: 'up', instance: 'a' }, Number(offset < 0));
+      for (const [alertname, began] of [
+        ['Down', 0],
+        ['Twice', offset < 200 ? -50 : 200],
+      ] as const) {
+        if (offset < began) continue;
+        add({ __name__: 'ALERTS_FOR_STATE', alertname }, start + began);
+        add({ __name__: 'ALERTS', alertname, alertstate: 'firing' }, 1);
+      }
+    }
+    await write(encodeRemoteWrite(builder.finish()));
+    await visit('root', `${second.url}/alert?at=${start}&l.alertname=Down&l.job=young`);
+    await see(/Twice.*50s before it.*Twice.*3m20s after it/);
+    await see('when the alert began');
+    assert.match(String(await page.getByLabel('Likely causes').textContent()), /upValue fell from 1 to 0/);
   });
 
   test('the menu has the Pushgateway once it is in use', async () => {

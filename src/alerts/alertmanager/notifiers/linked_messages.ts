@@ -47,8 +47,19 @@ const templates = {
     "externalURL" .ExternalURL "groupKey" (print .Receiver ":" (toJson .GroupLabels)) "truncatedAlerts" 0 | toJson }}`,
 };
 
+const purposes: Readonly<Record<string, string>> = {
+  title: 'The title in Slack, and the subject of an e-mail.',
+  summary:
+    "PagerDuty's description. This and each template below first set $summary, $runbook and $page; edit the lines after that.",
+  page: "The link to the first alert's page.",
+  runbook: "The first alert's runbook, for PagerDuty.",
+  slack: 'The text in Slack: one line for each alert.',
+  email: 'The body of an e-mail.',
+  webhook: 'The JSON for a webhook. To change its "text", edit the two lines that add to $text.',
+};
+
 export const linkedTemplates: string = Object.entries(templates)
-  .map(([name, text]) => `{{ define "torchring.${name}" }}${text}\n{{- end }}\n`)
+  .map(([name, text]) => `{{/* ${purposes[name]} */}}\n{{ define "torchring.${name}" }}${text}\n{{- end }}\n`)
   .join('\n');
 
 const use = (name: keyof typeof templates): string => `{{ template "torchring.${name}" . }}`;

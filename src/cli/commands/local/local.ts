@@ -27,6 +27,8 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
+const nodesText = (count: number): string => (count === 1 ? '1 node' : `${count} nodes`);
+
 /** Arguments as they can be pasted into a shell. */
 function shellWords(words: readonly string[]): string {
   return words
@@ -40,7 +42,7 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
   const host = `${seen.securedScheme ?? 'http'}://localhost`;
   const details = isSecured ? '' : `, led by ${seen.leader}, ${targetsText(seen)}`;
   print('');
-  print(`Torchring is up: ${running.length} nodes${details}.`);
+  print(`Torchring is up: ${nodesText(running.length)}${details}.`);
   print('');
   for (const { node, child } of running) {
     print(
@@ -57,6 +59,7 @@ function printWelcome(running: readonly RunningNode[], seen: Readiness, options:
   print(isSecured ? 'Query any node, with a token or password:' : 'Query any node:');
   const server = isSecured ? `-u NAME:SECRET ${host}` : 'localhost';
   print(`  curl -s ${server}:${first}/api/v1/query --data-urlencode 'query=${exampleQuery}'`);
+  if (!isSecured) print(`  torchring query instant --url=localhost:${first} up`);
   print('');
   print(`Data and logs   ${options.dataPath}`);
   print(`Configuration   ${options.configFile ?? join(options.dataPath, 'prometheus.yml')}`);
@@ -120,7 +123,7 @@ export async function runLocal(given: LocalOptions): Promise<number> {
     await stopAll(machine === undefined ? [] : [machine]);
     return exitRefused;
   }
-  print(`Starting ${nodes.length} nodes ...`);
+  print(`Starting ${nodesText(nodes.length)} ...`);
   const stop = new AbortController();
   const running = nodes.map((node) => startNode(node, nodes, options));
   const processes = machine === undefined ? running : [...running, machine];

@@ -1,6 +1,6 @@
 /** Polls a local cluster's progress over the public HTTP API. */
 
-import { type Clock, errorText, pause } from '../../../lib/base/index.ts';
+import { type Clock, pause } from '../../../lib/base/index.ts';
 import type { ClusterOverview } from '../../../server/api/index.ts';
 import type { LocalNode } from './layout.ts';
 
@@ -114,10 +114,8 @@ export async function lookAtCluster(nodes: readonly LocalNode[]): Promise<Readin
       targetsUnknown: active.filter((target) => target.health === 'unknown').length,
       hasExample: (example.data?.result?.length ?? 0) > 0,
     };
-  } catch (error) {
-    process.stderr.write(
-      `Still waiting for ${first.id} (${errorText(error)}). Its log is ${first.logFile}\n`,
-    );
+  } catch {
+    // A starting node may be slow. `waitUntilReady` reports a long wait.
     return nothing;
   }
 }

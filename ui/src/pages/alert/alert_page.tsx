@@ -9,7 +9,7 @@ import { Empty, Loading, Notice, RequestNotices, Status } from '../../components
 import { Card, Facts } from '../../components/layout.tsx';
 import { ExpressionLink, LabelChips, MaybeLink, RelativeTime } from '../../components/values.tsx';
 import { alertLink, readAlertLink } from '../../lib/alert_link.ts';
-import { httpUrl } from '../../lib/format.ts';
+import { formatValue, httpUrl } from '../../lib/format.ts';
 import { isRunbook, runbookLink } from '../../lib/runbooks.ts';
 import { formatDuration, formatTime } from '../../lib/time.ts';
 import { pageLink, updateUrl, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
@@ -168,7 +168,7 @@ function Definition({ incident: { labels, annotations, rule, group, live } }: { 
     ...Object.fromEntries(texts),
     Labels: <LabelChips labels={labels} />,
     [live ? 'Expression' : 'Expression today']: rule && <ExpressionLink expr={rule.query} />,
-    Value: value && Number.isFinite(Number(value)) ? Number(value) : value,
+    Value: value && Number.isFinite(Number(value)) ? formatValue(Number(value), 6) : value,
     Source: !rule && routed?.generatorURL && <MaybeLink text={routed.generatorURL} />,
   };
   return (

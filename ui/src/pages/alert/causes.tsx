@@ -2,7 +2,7 @@ import '../explore/explore.css';
 import { Button } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Link, useLocation } from 'wouter';
-import { get, postAs } from '../../api/client.ts';
+import { get, type Params, postAs } from '../../api/client.ts';
 import { useApi } from '../../api/hooks.ts';
 import type { RuleGroup, Series } from '../../api/types.ts';
 import { Loaded, RequestNotices } from '../../components/feedback.tsx';
@@ -19,6 +19,17 @@ import { filterOf, inputLabels, sourcesOf } from './sources.ts';
 import { type Incident, withQueries } from './use_incident.ts';
 
 const causesMax = 4;
+
+const marginSeconds = 10;
+
+/** Young series are compared from the middle of their life, so the range must end before that passes the alert's start. */
+async function compare(params: Params, activeAt: number, signal: AbortSignal) {
+  const first = await postAs<Result>(undefined, 'explore/changes', params, signal);
+  const { baselineStart, start, end } = first.data;
+  const earlier = Math.max(activeAt + marginSeconds, 2 * (activeAt - marginSeconds) - baselineStart);
+  if (start <= activeAt - marginSeconds || earlier >= end || baselineStart >= activeAt) return first;
+  return postAs<Result>(undefined, 'explore/changes', { ...params, end: earlier }, signal);
+}
 
 async function findCauses({ firing, rule, expr }: Incident, signal: AbortSignal) {
   const { groups } = (await get<{ groups: RuleGroup[] }>('rules', { type: 'record' }, signal)).data;
@@ -43,10 +54,22 @@ async function findCauses({ firing, rule, expr }: Incident, signal: AbortSignal)
     start: (endMs - rangeMs) / 1000,
     end: endMs / 1000,
   };
-  const response = filter ? await postAs<Result>(undefined, 'explore/changes', params, signal) : undefined;
+  const response = filter ? await compare(params, firing.activeAt, signal) : undefined;
+  const all = response?.data.changes ?? [];
+  // The statistics of a failed scrape only repeat that it failed.
+  const changes = all.some(({ metric }) => metric === 'up')
+    ? all.filter(({ metric }) => !metric.startsWith('scrape_'))
+    : all;
+  const notes = [...new Set([...warnings, ...(response?.warnings ?? [])])];
+  const isAboutAge = (text: string) => text.includes('too few samples');
   return {
-    data: { filter, result: response?.data, link: changesLink(filter, rangeMs, endMs) },
-    warnings: [...new Set([...warnings, ...(response?.warnings ?? [])])],
+    data: {
+      filter,
+      isYoung: notes.some(isAboutAge),
+      result: response && { ...response.data, changes },
+      link: changesLink(filter, rangeMs, endMs),
+    },
+    warnings: notes.filter((text) => !isAboutAge(text)),
   };
 }
 
@@ -82,12 +105,13 @@ export function Causes({ incident }: { incident: Incident }) {
       </div>
       {live && <ScrapeErrors labels={labels} />}
       <Loaded query={query} what="the likely causes">
-        {({ filter, result }) =>
+        {({ filter, result, isYoung }) =>
           result ? (
             <>
               <p className="muted">
                 {result.changes.length > 0 ? 'The largest changes' : 'Nothing stands out'} among{' '}
                 {plural(result.metrics, 'metric')} with <code>{filter}</code> when the alert began.
+                {isYoung && ' These series are new, so there is little history to compare with.'}
               </p>
               <div className="graph-grid" data-wide>
                 {result.changes.slice(0, causesMax).map((change, at) => (
@@ -113,29 +137,44 @@ export function Causes({ incident }: { incident: Incident }) {
 
 const nearSeconds = 300;
 
-export function BeganWithIt({ incident: { firing, active, live } }: { incident: Incident }) {
+const stepSeconds = 15;
+
+export function BeganWithIt({ incident: { firing, active } }: { incident: Incident }) {
   const { activeAt, labels } = firing;
-  const expr = `topk(${listedMax}, last_over_time(ALERTS_FOR_STATE[${2 * nearSeconds}s]) >= ${activeAt - nearSeconds})`;
-  const query = useApi<{ result: Series[] }>('query', {
+  const [start, end] = [activeAt - nearSeconds, activeAt + nearSeconds];
+  const fired = `last_over_time(ALERTS{alertstate="firing"}[70m] @ ${end + 3_600})`;
+  const expr = `topk(${listedMax}, last_over_time(ALERTS_FOR_STATE[${stepSeconds}s]) >= ${start} and ignoring (alertstate) ${fired})`;
+  const query = useApi<{ result: Series[] }>('query_range', {
     query: expr,
-    time: activeAt + nearSeconds,
+    start,
+    end,
+    step: stepSeconds,
     ...uncounted,
   });
   const distance = (at: number) => Math.abs(at - activeAt);
-  const current = active.alerts.filter((alert) => distance(startOf(alert)) <= nearSeconds);
-  const ids = new Set([seriesName(labels), ...current.map(({ id }) => id)]);
+  const activeSince = new Map(active.alerts.map((alert) => [alert.id, startOf(alert)]));
+  const others = active.alerts.filter(({ id }) => id !== seriesName(labels));
+  // Each value of a series is the start of one firing.
+  const ended = (query.data?.data.result ?? [])
+    .flatMap(({ metric, values = [] }) =>
+      values
+        .filter(([, at], step) => at !== values[step - 1]?.[1])
+        .map((value) => pastFiring({ metric, value })),
+    )
+    .filter(
+      (one) =>
+        seriesName(one.labels) !== seriesName(labels) &&
+        one.at < (activeSince.get(seriesName(one.labels)) ?? Infinity),
+    );
   const firings = [
-    ...current
-      .filter((alert) => alert !== live && alert.id !== seriesName(labels))
-      .map((alert) => ({ labels: alert.silenceLabels, at: startOf(alert), state: alert.state })),
-    ...(query.data?.data.result ?? []).map(pastFiring).filter((one) => !ids.has(seriesName(one.labels))),
-  ];
+    ...others.map((alert) => ({ labels: alert.silenceLabels, at: startOf(alert), state: alert.state })),
+    ...ended,
+  ]
+    .filter(({ at }) => distance(at) <= nearSeconds)
+    .sort((a, b) => distance(a.at) - distance(b.at));
   return (
     <>
-      <FiringList
-        title="Alerts that began within five minutes of it"
-        firings={firings.sort((a, b) => distance(a.at) - distance(b.at))}
-      />
+      <FiringList title="Alerts that began within five minutes of it" firings={firings} origin={activeAt} />
       <RequestNotices query={query} what="the alerts that began with it" />
     </>
   );

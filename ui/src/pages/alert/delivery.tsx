@@ -50,7 +50,14 @@ export function Deliveries({
       )}
       {!routed && outgoing && <RouteCaveat outgoing={outgoing} />}
       {deliveries.map((delivery, position) => (
-        <DeliveryRow key={position} delivery={delivery} />
+        <DeliveryRow
+          key={position}
+          delivery={
+            alert.state === 'acknowledged' && delivery.state === 'silenced'
+              ? { ...delivery, state: alert.state }
+              : delivery
+          }
+        />
       ))}
       {inhibitors.map((other) => (
         <div key={other.id} className="list-row">

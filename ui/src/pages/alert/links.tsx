@@ -64,6 +64,8 @@ export function Dashboards({ incident: { rule, firing, expr } }: { incident: Inc
   );
   const query = [...selectorsOf(budgetOf({ query: expr }) ?? expr), ...sources]
     .map(({ selector }) => selector)
+    // Every target has `up`, so it relates no dashboard to this alert.
+    .filter((selector) => !/^up\s*(\{|$)/.test(selector))
     .join(' or ');
   const { data } = useApi<{ dashboards: CatalogEntry[] }>('dashboards', { query }, { enabled: query !== '' });
   const dashboards = data?.data.dashboards ?? [];

@@ -1,4 +1,5 @@
 /** Lists of alerts, each with a link to its page. */
+import { formatDuration } from '../../lib/time.ts';
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import type { Labels, RuleGroup, Series } from '../../api/types.ts';
@@ -26,7 +27,21 @@ export const pastFiring = ({ metric: { __name__, ...labels }, value }: Series): 
   state: 'ended',
 });
 
-export function FiringList({ title, firings }: { title: string; firings: ListedFiring[] }) {
+const offsetText = (seconds: number) =>
+  seconds === 0
+    ? 'with it'
+    : `${formatDuration(1000 * Math.abs(seconds), 2)} ${seconds < 0 ? 'before' : 'after'} it`;
+
+/** With `origin`, starts are relative to that second instead of now. */
+export function FiringList({
+  title,
+  firings,
+  origin,
+}: {
+  title: string;
+  origin?: number;
+  firings: ListedFiring[];
+}) {
   if (firings.length === 0) return null;
   return (
     <Card title={title}>
@@ -36,7 +51,7 @@ export function FiringList({ title, firings }: { title: string; firings: ListedF
             <Status tone={alertTones[state]}>{state}</Status>
             <b className="link">{alertname}</b>
             <span className="muted">
-              began <RelativeTime time={1000 * at} />
+              began {origin === undefined ? <RelativeTime time={1000 * at} /> : offsetText(at - origin)}
             </span>
             <LabelChips labels={others} />
           </Link>

@@ -124,7 +124,7 @@ function RouteTree({ routes }: { routes: Route[] }) {
         <li key={position}>
           <div className="box" data-tone={route.matched ? 'good' : undefined}>
             <div className="toolbar">
-              {route.matchers.length > 0 ? <Chips texts={route.matchers} /> : 'Any alert'}
+              {route.matchers.some((text) => text !== '{}') ? <Chips texts={route.matchers} /> : 'Any alert'}
               <ArrowRight className="muted" />
               <b>{route.receiver}</b>
               {route.continue && <Status tone="info">continues</Status>}

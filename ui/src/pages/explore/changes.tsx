@@ -293,7 +293,7 @@ export function ChangeCard({
         <button type="button" className="link" onClick={open}>
           <code>{name}</code>
         </button>
-        <small className="muted">Score {score.toFixed(score < 10 ? 1 : 0)}</small>
+        {onGo === go && <small className="muted">Score {score.toFixed(score < 10 ? 1 : 0)}</small>}
       </header>
       <p className="toolbar">
         <b>{summaryOf(change)}</b>

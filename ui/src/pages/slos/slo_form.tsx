@@ -1,3 +1,4 @@
+import { parseDuration } from '../../lib/time.ts';
 import '../alert_editor/editor.css';
 import { Button, Group, SimpleGrid, Stack, TextInput, type TextInputProps } from '@mantine/core';
 import { useMutation, useQuery, useQueryClient } from '@tanstack/react-query';
@@ -112,14 +113,18 @@ function joined(preview: Preview): Preview {
 }
 
 export function SloForm({ onSaved }: { onSaved: (warnings: string[]) => void }) {
-  const [draft, setDraft] = useState(blank);
-  const [previewed, setPreviewed] = useState<Draft>();
+  const retention = useApi<{ storageRetention?: string }>('status/runtimeinfo').data?.data.storageRetention;
+  // A period beyond the retention would miss events, and raise an alert about that.
+  const keptDays = Math.floor((parseDuration(retention?.split(' ')[0] ?? '') ?? Infinity) / 86_400_000);
+  const [typed, setTyped] = useState<Partial<Draft>>({});
+  const draft = { ...blank, days: String(Math.max(7, Math.min(30, keptDays))), ...typed };
+  const [previewed, setPreviewed] = useState<Partial<Draft>>();
   const [team, setTeam] = useState('');
   const owner = { tenant: useParam('tenant')[0] || undefined, team: team || undefined };
   const hasApi = useApi<{ api?: { rules_api?: boolean } }>('features').data?.data.api?.rules_api;
   const maySave = useMay('editor') && hasApi;
   const client = useQueryClient();
-  const preview = useSloPreview(draft, owner, previewed === draft);
+  const preview = useSloPreview(draft, owner, previewed === typed);
   const file = slothFile(draft);
   const save = useMutation({
     mutationFn: () =>
@@ -143,12 +148,12 @@ export function SloForm({ onSaved }: { onSaved: (warnings: string[]) => void }) 
       autoCapitalize="none"
       {...props}
       value={draft[name]}
-      onChange={(event) => setDraft({ ...draft, [name]: event.target.value })}
+      onChange={(event) => setTyped({ ...typed, [name]: event.target.value })}
     />
   );
   const submit = (event: SyntheticEvent) => {
     event.preventDefault();
-    setPreviewed(draft);
+    setPreviewed(typed);
   };
   return (
     <Stack component="form" gap="sm" onSubmit={submit}>
@@ -171,16 +176,15 @@ export function SloForm({ onSaved }: { onSaved: (warnings: string[]) => void }) 
         error: hasBadLabels && 'Write each label as name="value"',
       })}
       {field('runbook', 'Runbook URL', { required: false, type: 'url', placeholder: 'Optional' })}
-      {previewed === draft && (
+      {previewed === typed && (
         <Loaded query={preview} what="the preview">
           {({ preview: replay, failed }) => (
             <>
               <Headline preview={joined(replay)} period="day" />
               {Number.isFinite(failed) && (
                 <p>
-                  Of the requests that you see in the last {draft.days} days,{' '}
-                  <b>{formatInUnit(1 - failed, 'ratio', 5)}</b> succeeded. Budget:{' '}
-                  <b>{formatBudget(1 - failed / (1 - Number(draft.objective) / 100))}</b>.
+                  Of the requests in the last {draft.days} days, <b>{formatInUnit(1 - failed, 'ratio', 5)}</b>{' '}
+                  succeeded. Budget: <b>{formatBudget(1 - failed / (1 - Number(draft.objective) / 100))}</b>.
                 </p>
               )}
             </>

@@ -153,7 +153,8 @@ function Row({ slo }: { slo: ReturnType<typeof withFigures> }) {
         </p>
         <p className="muted">
           {objective !== undefined && `${formatInUnit(objective, 'ratio', 7)} over ${days} days · `}
-          {Number.isFinite(burnRate) && `burn rate ${formatValue(burnRate, 3)} · `}in {namespace}
+          {Number.isFinite(burnRate) && `burn rate ${formatValue(burnRate, 3)} · `}
+          {slo.source === 'api' ? 'namespace' : 'from'} {namespace}
         </p>
         {warnings.map((text) => (
           <p key={text} className="toned" data-tone="warn">

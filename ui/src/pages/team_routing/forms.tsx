@@ -65,6 +65,10 @@ function Setting({ field, value, stored, isNew, onChange }: SettingProps) {
       type={field.isSecret && !field.example ? 'password' : 'text'}
       autoComplete={field.isSecret ? 'new-password' : 'off'}
       spellCheck={false}
+      {...(field.name.endsWith('url') && {
+        pattern: '\\s*[hH][tT][tT][pP][sS]?://.+',
+        title: 'It must begin with http:// or https://',
+      })}
       required={isNew && !field.isOptional}
       placeholder={kept ? 'Stored as a secret. Type to replace it.' : field.example}
       value={value === kept ? '' : String(value ?? '')}
