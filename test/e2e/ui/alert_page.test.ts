@@ -143,6 +143,8 @@ describe("an alert's page", { skip: withoutBrowser }, () => {
   test('the first page leads an admin to a receiver', async () => {
     await visit('root', first.url);
     await see('Monitor your app');
+    await see('Alerts notify nobody yet');
+    await settle('first-steps');
     await page.getByRole('link', { name: 'Add receiver' }).click();
     await button('Add receiver').click();
     await page.getByText('Slack', { exact: true }).click();
@@ -337,7 +339,7 @@ describe("an alert's page", { skip: withoutBrowser }, () => {
     await write(encodeRemoteWrite(builder.finish()));
     await visit('root', `${second.url}/alert?at=${start}&l.alertname=Down&l.job=young`);
     await see(/Twice.*50s before it.*Twice.*3m20s after it/);
-    await see('when the alert began');
+    await see("around the alert's start");
     assert.match(String(await page.getByLabel('Likely causes').textContent()), /upValue fell from 1 to 0/);
   });
 

@@ -95,6 +95,7 @@ describe('finding a cause', { skip: withoutBrowser }, () => {
   }
   async function seeCause(): Promise<Locator> {
     const first = region('1. shop_requests_total');
+    await first.scrollIntoViewIfNeeded();
     await first.locator('canvas').waitFor();
     assert.deepEqual(await first.locator('.chip').allTextContents(), [
       'code=500',

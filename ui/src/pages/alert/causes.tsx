@@ -110,7 +110,8 @@ export function Causes({ incident }: { incident: Incident }) {
             <>
               <p className="muted">
                 {result.changes.length > 0 ? 'The largest changes' : 'Nothing stands out'} among{' '}
-                {plural(result.metrics, 'metric')} with <code>{filter}</code> when the alert began.
+                {plural(result.metrics, 'metric')} with <code>{filter}</code> around the alert's start.
+                {result.changes.length > 0 && ' A change within the red area came after it.'}
                 {isYoung && ' These series are new, so there is little history to compare with.'}
               </p>
               <div className="graph-grid" data-wide>
@@ -122,6 +123,7 @@ export function Causes({ incident }: { incident: Incident }) {
                     result={result}
                     filter={filter}
                     onGo={explore}
+                    alertAt={activeAt}
                   />
                 ))}
               </div>

@@ -19,7 +19,7 @@ const stepsMax = 500;
 /** A restart or an edit of the rule can change an alert's start without ending it. */
 const changesMax = 10;
 
-export const alertLabels = ({ metric: { __name__, alertstate, ...labels } }: Series) => labels;
+const alertLabels = ({ metric: { __name__, alertstate, ...labels } }: Series) => labels;
 
 /** The last second in which the query returns the series, by ever finer steps. */
 async function lastSecond(

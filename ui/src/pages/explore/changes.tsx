@@ -263,6 +263,8 @@ interface CardProps {
   /** Outside Explore: the filter that was compared, and how to get there. */
   filter?: string;
   onGo?: typeof go;
+  /** Shades the time from this second on, instead of the compared range. */
+  alertAt?: number;
 }
 
 export function ChangeCard({
@@ -271,12 +273,14 @@ export function ChangeCard({
   result,
   filter: compared = currentFilter(),
   onGo = go,
+  alertAt,
 }: CardProps) {
   const { metric, measure, score, labels, query, alsoAt = [] } = change;
   const { grid, band } = useMemo(() => {
     const { baselineStart, start, end, step } = result;
-    return { grid: { start: baselineStart, end, step }, band: { start, end, color: '#3b82f6' } };
-  }, [result]);
+    const shaded = alertAt === undefined ? { start, color: '#3b82f6' } : { start: alertAt, color: '#ef4444' };
+    return { grid: { start: baselineStart, end, step }, band: { ...shaded, end } };
+  }, [result, alertAt]);
   const name = nameOf(change);
   const open = () => {
     const time = timeParams({ rangeMs: 1000 * Math.round(grid.end - grid.start), endMs: 1000 * grid.end });
@@ -293,7 +297,7 @@ export function ChangeCard({
         <button type="button" className="link" onClick={open}>
           <code>{name}</code>
         </button>
-        {onGo === go && <small className="muted">Score {score.toFixed(score < 10 ? 1 : 0)}</small>}
+        {alertAt === undefined && <small className="muted">Score {score.toFixed(score < 10 ? 1 : 0)}</small>}
       </header>
       <p className="toolbar">
         <b>{summaryOf(change)}</b>
