@@ -50,3 +50,5 @@ jobs:
       - run: npm ci
       - run: npm test -- --suite integration
       - run: npm test -- --suite packages
+      - run: sudo apt-get update && sudo apt-get install -y debootstrap debian-archive-keyring systemd-container
+      - run: sudo env "PATH=$PATH" npm test -- --suite systemd

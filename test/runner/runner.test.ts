@@ -144,8 +144,9 @@ test('suites are listed, exist, get their options and a fresh seed, and run ever
   for (const [name, { program }] of Object.entries(longSuites)) {
     assert.match(list, new RegExp(`^${name} +\\w`, 'm'));
     assert.notDeepEqual(globSync(program.slice(-1)), [], name);
-    // These run on each change.
-    if (!['upgrade', 'rollback', 'chart'].includes(name)) assert.match(nightly, new RegExp(` ${name}\\n`));
+    // The first three run on each change. The last needs a newer Prometheus than .ci/install has.
+    if (!['upgrade', 'rollback', 'chart', 'ingestion'].includes(name))
+      assert.match(nightly, new RegExp(` ${name}\\n`));
   }
   const { status, stdout } = run([], '--suite', 'fuzz-promql', '--texts', '10', '--fresh-seeds');
   assert.equal(status, 0);

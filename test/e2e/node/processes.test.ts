@@ -21,7 +21,7 @@ before(async () => {
 });
 
 after(async () => {
-  if (hasFailed) process.stderr.write(`${cluster.logs()}\n`);
+  if (hasFailed) process.stderr.write(`${cluster.logs()}\nLast warnings: ${lastWarnings}\n`);
   await cluster.close();
 });
 
@@ -74,12 +74,14 @@ async function remoteWrite(node: ScenarioNode, batch: WriteBatch): Promise<numbe
 const pushedExpr = 'sum(count_over_time(pushed_total[1h]))';
 let pushedAtSeconds = 0;
 let pushedCount = 0;
+let lastWarnings: unknown;
 
 /** Undefined if the node reports that it is not ready, or that the result is incomplete. */
 async function countAt(node: ScenarioNode): Promise<number | undefined> {
   const reply = await query(node.url, pushedExpr, pushedAtSeconds);
   if (reply.errorType === 'unavailable') return undefined;
   assert.equal(reply.status, 'success', reply.error);
+  lastWarnings = reply.warnings ?? lastWarnings;
   if (reply.warnings !== undefined) return undefined;
   return Number(reply.data.result[0]?.value[1] ?? '0');
 }
