@@ -1,5 +1,5 @@
 /** Lists of alerts, each with a link to its page. */
-import { formatDuration } from '../../lib/time.ts';
+
 import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import type { Labels, RuleGroup, Series } from '../../api/types.ts';
@@ -8,6 +8,7 @@ import { Card, ShowMore } from '../../components/layout.tsx';
 import { LabelChips, RelativeTime } from '../../components/values.tsx';
 import { alertLink, secondOf } from '../../lib/alert_link.ts';
 import { compileFilter, isSubset, seriesName } from '../../lib/matchers.ts';
+import { formatDuration } from '../../lib/time.ts';
 import { useParam } from '../../lib/url_state.ts';
 import { uncounted } from '../status/series_counts.ts';
 import { alertTones, fixedLabels } from './merge_alerts.ts';
