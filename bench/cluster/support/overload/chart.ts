@@ -25,7 +25,7 @@ export function chartOf(curves: ReadonlyMap<string, readonly Point[]>): string {
     );
   const lines = [...curves].map(([name, curve], i) => {
     const path = curve.map(({ offered, accepted }) => `${x(offered)},${y(accepted)}`).join(' ');
-    return `<polyline points="${path}" fill="none" stroke="${colours[i]}" stroke-width="3"/><text x="${left + width + 12}" y="${y(curve.at(-1)?.accepted ?? 0) + 4}" fill="${colours[i]}">${name}</text>`;
+    return `<polyline points="${path}" fill="none" stroke="${colours[i]}" stroke-width="3"/><text x="${left + width + 12}" y="${top + 20 * (i + 1)}" fill="${colours[i]}">${name}</text>`;
   });
   const size = { width: left + width + 110, height: top + height + 60 };
   return [
