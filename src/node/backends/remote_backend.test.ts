@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from 'prom-client';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import { silentLogger } from '../../lib/base/index.ts';
+import { Entrance, silentLogger } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import type { PrometheusConfig } from '../config/config_types.ts';
@@ -86,4 +86,14 @@ test('with a possibly stale shard table, remote read is refused, and federation 
   assert.match(await registry.metrics(), /^prometheus_web_federation_warnings_total 1$/m);
   const strict = backendWith(1, { isTablePresent, partialResponse: false });
   assert.equal((await strict.backend.federate(['up'], '')).status, 503);
+});
+
+test('a write that cannot start in time is marked as refused for the load', async () => {
+  const clock = new VirtualClock();
+  const writes = new Entrance({ clock, capacity: { size: 0 } });
+  const { backend, told } = backendWith(1, { entrances: { writes, bodyBytesMax: 100 } });
+  const response = backend.write(new Uint8Array(1), 1);
+  clock.advance(8_000);
+  const { status, isOverloaded } = await response;
+  assert.deepEqual([status, isOverloaded, told], [503, true, []]);
 });

@@ -121,3 +121,13 @@ test('a client that reads nothing loses its response only if there is no room fo
   assert.equal(await read(fitting), responseBytes);
   await until('the memory is free', () => responses.used === 0);
 });
+
+test('clients that are refused together are told different times', async (context) => {
+  const { clock, uploads, begin, post, charged } = await serve(context);
+  begin('1', 60);
+  await charged(60);
+  const refused = Array.from({ length: 120 }, () => post(41));
+  await until('the bodies wait', () => uploads.waiting === refused.length);
+  clock.advance(admissionWaitMs);
+  assert.deepEqual(new Set(await Promise.all(refused)), new Set(['503 2', '503 3']));
+});

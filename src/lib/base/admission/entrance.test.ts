@@ -125,3 +125,12 @@ test('in any order of events the capacity is kept, no work is forgotten, and not
     );
   }
 });
+
+test('late work shrinks the window to a sixteenth of its minimum, until work is in time again', () => {
+  const window = new DelayWindow({ targetMs: 100, min: 160, max: 1_000, lateMs: 2_000 });
+  const settle = (insideMs: number) => {
+    for (let i = 0; i < 5_000; i++) window.observe(1, insideMs, true);
+    return window.size;
+  };
+  assert.deepEqual([1_000, 5_000, 1_000].map(settle), [160, 10, 160]);
+});
