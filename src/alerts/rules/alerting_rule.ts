@@ -247,14 +247,15 @@ export class AlertingRule {
         (sum, text) => sum + text.length,
         key.length,
       );
+      const size = alertBytes + 2 * characters;
       try {
-        charge?.(alertBytes + 2 * characters);
+        charge?.(size);
       } catch (error) {
         throw new AlertMemoryError(vector.length, errorText(error));
       }
       found.set(key, alert);
-      bytes += alertBytes + 2 * characters;
-      if (!isKnown) this.heldBytes += alertBytes + 2 * characters;
+      bytes += size;
+      if (!isKnown) this.heldBytes += size;
     });
     [this.heldBytes, this.omittedAlerts] = [bytes, omitted];
     return found;

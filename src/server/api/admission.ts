@@ -82,13 +82,16 @@ function enter(
   }
 }
 
-function whenUnread(reply: FastifyReply, clock: Clock, giveUp: () => void): void {
+function endIfUnread(reply: FastifyReply, clock: Clock, isNeeded: () => boolean): void {
   let [hasRead, wasBlocked] = [false, false];
   reply.raw.on('drain', () => {
     hasRead = true;
   });
   const watch = repeat(clock, unreadMsMax, () => {
-    if (!hasRead && wasBlocked) giveUp();
+    if (!hasRead && wasBlocked && isNeeded()) {
+      reply.server.onPoolRefusal?.('responses', consumerOf(reply.request));
+      reply.raw.destroy();
+    }
     wasBlocked = reply.raw.writableLength > 0;
     hasRead = false;
   });
@@ -99,16 +102,12 @@ function whenUnread(reply: FastifyReply, clock: Clock, giveUp: () => void): void
 export function admitRequests(app: FastifyInstance, entrances: RequestEntrances, clock: Clock): void {
   const { uploads, responses, bodyBytesMax } = entrances;
   spreadRetries(app, clock);
-  const endIfUnread = (reply: FastifyReply, isNeeded: () => boolean): void =>
-    whenUnread(reply, clock, () => {
-      if (!isNeeded()) return;
-      app.onPoolRefusal?.('responses', consumerOf(reply.request));
-      reply.raw.destroy();
-    });
-  app.decorate('endIfUnread', endIfUnread);
+  app.decorate('endIfUnread', (reply: FastifyReply, isNeeded: () => boolean) =>
+    endIfUnread(reply, clock, isNeeded),
+  );
   app.decorate('holdResponse', (reply: FastifyReply, cost: number): void => {
     const ticket = responses.tryEnter({ source: consumerOf(reply.request), cost });
-    if (ticket === undefined) endIfUnread(reply, () => true);
+    if (ticket === undefined) endIfUnread(reply, clock, () => true);
     else whenOver(reply, ticket.leave);
   });
   const refuseBody = (reply: FastifyReply, bytes = 0): void => {
