@@ -47,16 +47,15 @@ function section(page: string, heading: string): string {
   return page.slice(from, to < 0 ? undefined : to);
 }
 
-test('docs/reference/flags.md has every flag with its environment variable, and no other', () => {
+test('docs/reference/flags.md has every flag and no other, and names variables as the code does', () => {
   const page = read('docs/reference/flags.md');
   const nodePage = page.slice(0, page.indexOf('## torchring local'));
   const known = Object.values(flagTable).map(({ name }) => name);
   const documented = firstColumn(nodePage).map((span) => span.replace(/^--/, '').replace(/ .*$/, ''));
   assert.deepEqual(sorted(documented), sorted(known));
-  for (const name of known) {
-    const row = nodePage.split('\n').find((line) => line.startsWith(`| \`--${name}`));
-    assert.match(row ?? '', new RegExp(`\`${environmentName(name)}\``), name);
-  }
+  const variables = Array.from(nodePage.matchAll(/`--([\w.-]+)` is `(TORCHRING_\w+)`/g));
+  assert.ok(variables.length > 0, 'there is an example of a variable');
+  for (const [, name = '', variable] of variables) assert.equal(variable, environmentName(name));
   const ignored = all(section(page, 'Ignored Prometheus flags'), /`--([^`]+)`/g);
   assert.deepEqual(sorted(ignored), sorted(Object.keys(ignoredFlags)));
 });
@@ -105,9 +104,7 @@ test('docs/reference/errors.md has every error code of the modules, and no other
 });
 
 test('docs/troubleshoot/status.md has every problem in the words of the code, and no other', () => {
-  const rows = Object.entries(problemKinds).map(
-    ([code, kind]) => `| \`${code}\` | ${kind.title} | ${kind.remedy} |`,
-  );
+  const rows = Object.entries(problemKinds).map(([code, kind]) => `| \`${code}\` | ${kind.remedy} |`);
   const documented = section(read('docs/troubleshoot/status.md'), 'Problems')
     .split('\n')
     .filter((line) => line.startsWith('| `'));

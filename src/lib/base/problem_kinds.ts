@@ -1,4 +1,4 @@
-/** Every condition that the status can show, with its title and remedy. docs/troubleshoot/status.md has the same table. */
+/** Every condition that the status can show, with its title and remedy. docs/troubleshoot/status.md lists the remedies. */
 export const problemKinds = {
   // The cluster as a whole.
   awaiting_bootstrap: {
