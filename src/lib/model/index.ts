@@ -32,8 +32,6 @@ export {
   xxHash64Bytes,
   xxHash64Words,
 } from './hashing/xxhash64.ts';
-export { type AdditionRemarks, HistogramAccumulator } from './histogram/accumulator.ts';
-export { mergeHints } from './histogram/arithmetic.ts';
 export {
   customBucketsSchema,
   exponentialBound,
@@ -47,13 +45,19 @@ export { BucketList } from './histogram/bucket_list.ts';
 export { readHistogram, readHistogramRow, writeHistogram, writeHistogramRow } from './histogram/codec.ts';
 export { HistogramColumn, type HistogramMatrix, RowMemory } from './histogram/column.ts';
 export { CountList, compactInPlace } from './histogram/count_list.ts';
-export { type Bucket, CounterResetHint, type HistogramFields, type Span } from './histogram/fields.ts';
-export { FloatHistogram, type HistogramSum, soundHistogram } from './histogram/float_histogram.ts';
+export {
+  type Bucket,
+  CounterResetHint,
+  type HistogramFields,
+  mergeHints,
+  type Span,
+} from './histogram/fields.ts';
+export { FloatHistogram, soundHistogram } from './histogram/float_histogram.ts';
 export type { FoldedHistograms, FoldKind } from './histogram/fold.ts';
 export { hashHistogram } from './histogram/hash.ts';
 export { BucketLayout, HistogramCell } from './histogram/layout.ts';
 export { readLayout, writeLayout } from './histogram/layout_codec.ts';
-export { HistogramPacker, PackedHistograms } from './histogram/packed.ts';
+export { HistogramPacker, histogramAt, PackedHistograms } from './histogram/packed.ts';
 export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
 export { readRow, sampleFlags, skipRow } from './histogram/row_codec.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';

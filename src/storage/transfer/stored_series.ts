@@ -1,6 +1,7 @@
 /** Reads many series of a shard with bounded memory, and compares series with the stored ones. */
 import { inSlices, Pace } from '../../lib/base/index.ts';
 import {
+  histogramAt,
   isStaleAt,
   type Labels,
   lowerBound,
@@ -211,8 +212,8 @@ function closesGap(given: SeriesColumns, i: number, stored: SeriesColumns, first
 }
 
 function isSame(given: SeriesColumns, i: number, stored: SeriesColumns, j: number): boolean {
-  const a = given.histograms?.at(i) ?? null;
-  const b = stored.histograms?.at(j) ?? null;
+  const a = histogramAt(given.histograms, i);
+  const b = histogramAt(stored.histograms, j);
   if (a !== null && b !== null) return a.equals(b);
   return (
     a === b && Object.is(given.values[i], stored.values[j]) && isStaleAt(given, i) === isStaleAt(stored, j)

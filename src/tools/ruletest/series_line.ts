@@ -7,6 +7,7 @@ import {
   Labels,
   parseFloatText,
   parseSignedDuration,
+  RowBuilder,
 } from '../../lib/model/index.ts';
 
 /** A float, a histogram, a staleness marker, or nothing at this place. */
@@ -162,12 +163,12 @@ function parseHistogramRun(token: string): Run {
   const first: Point = { kind: 'histogram', histogram: parseHistogram(startText), hintNamed };
   const count = Number(countText ?? 0) + 1;
   if (deltaText === undefined) return { first, count };
-  const delta = parseHistogram(deltaText);
+  const delta = new RowBuilder().load(parseHistogram(deltaText));
   const next = (point: Point): Point => {
     if (point.kind !== 'histogram') return point;
     const { histogram } = point;
-    const sum = sign === '-' ? histogram.sub(delta) : histogram.add(delta);
-    return { ...point, histogram: sum.histogram.withHint(histogram.counterResetHint) };
+    const sum = new RowBuilder().load(histogram).plus(delta, sign === '-' ? -1 : 1);
+    return { ...point, histogram: sum.toHistogram().withHint(histogram.counterResetHint) };
   };
   // Add once now, so that incompatible histograms fail during parsing, where the line number is known.
   if (count > 1) next(first);

@@ -4,6 +4,7 @@
  * have chunks of their own. What starts a chunk is told by tsdb/chunkenc of Prometheus.
  */
 import { CounterResetHint, type FloatHistogram } from '../../../src/lib/model/index.ts';
+import { isResetSince } from '../../../src/lib/model/testing/histogram_objects.ts';
 import type { Point } from '../../../src/tools/ruletest/series_line.ts';
 
 const chunkRangeMs = 86_400_000;
@@ -34,5 +35,5 @@ function continues(previous: FloatHistogram, next: FloatHistogram): boolean {
   if (next.counterResetHint === Reset || next.isStale || previous.isStale) return false;
   if (next.schema !== previous.schema || next.zeroThreshold !== previous.zeroThreshold) return false;
   if (next.customValues.join() !== previous.customValues.join()) return false;
-  return !next.withHint(Unknown).detectReset(previous);
+  return !isResetSince(next.withHint(Unknown), previous);
 }

@@ -12,6 +12,7 @@ import {
   type SeriesColumns,
   type WriteBatch,
 } from '../../../src/lib/model/index.ts';
+import { areEqual } from '../../../src/lib/model/testing/histogram_objects.ts';
 
 export const killShards: readonly number[] = [1, 2, 3];
 export const storeRetentionMs: number = Number.MAX_SAFE_INTEGER / 4;
@@ -142,7 +143,8 @@ function seriesFault(
     if (name === 'doomed' && step <= known.deletionDone) return `step ${step} was deleted`;
     const histogramThere = found?.histograms?.at(i) ?? null;
     if (name === 'histogram') {
-      if (histogramThere?.equals(histogramOf(step)) !== true) return `${histogramThere} at step ${step}`;
+      if (!histogramThere || !areEqual(histogramThere, histogramOf(step)))
+        return `${histogramThere} at step ${step}`;
     } else if (found?.values[i] !== sampleValue(shard, series, step)) {
       return `${found?.values[i]} at step ${step}`;
     }

@@ -11,6 +11,7 @@ import {
   HistogramColumn,
   type Labels,
   lowerBound,
+  RowBuilder,
   type SeriesColumns,
   Summary,
   seriesOfPoints,
@@ -58,7 +59,7 @@ export function chunkPoints({ windows, first, last }: AggregateChunk, resolution
     if (count === 0) continue;
     if (histograms !== undefined) {
       const isGauge = histograms.total.counterResetHint === CounterResetHint.Gauge;
-      const histogram = isGauge ? histograms.sum.divide(count) : histograms.total;
+      const histogram = isGauge ? meanOf(histograms.sum, count) : histograms.total;
       points.push({ timeMs, resolutionMs, value: 0, histogram, count });
       continue;
     }
@@ -168,4 +169,10 @@ function chosenPoints(candidates: readonly (readonly Point[])[]): Point[] {
     .flat()
     .sort((a, b) => a.timeMs - b.timeMs);
   return sorted.filter(({ timeMs }, at) => timeMs !== sorted[at - 1]?.timeMs);
+}
+
+function meanOf(sum: FloatHistogram, count: number): FloatHistogram {
+  const builder = new RowBuilder();
+  builder.load(sum);
+  return builder.divide(count).toHistogram();
 }

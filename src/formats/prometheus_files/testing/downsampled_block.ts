@@ -8,6 +8,7 @@ import {
   HistogramColumn,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
+import { plus } from '../../../lib/model/testing/histogram_objects.ts';
 import { chunkAt } from '../../remote/index.ts';
 import { IndexWriter } from '../write/index_writer.ts';
 import { writeChecksum, writeUint32, written } from '../write/output_file.ts';
@@ -94,7 +95,7 @@ function aggregateChunk(
     return total;
   };
   const sumOf = (values: FloatHistogram[]): FloatHistogram =>
-    values.reduce((sum, value) => sum.add(value).histogram).withHint(CounterResetHint.Gauge);
+    values.reduce(plus).withHint(CounterResetHint.Gauge);
   const columns: Sample[][] =
     typeof first[1] === 'number'
       ? [

@@ -5,6 +5,7 @@
 
 import type { FloatHistogram } from '../histogram/float_histogram.ts';
 import { HistogramPacker, type PackedHistograms } from '../histogram/packed.ts';
+import type { HistogramRow } from '../histogram/row.ts';
 import type { LabelSets } from '../labels/label_sets.ts';
 import type { Labels } from '../labels/labels.ts';
 import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
@@ -91,7 +92,12 @@ export class WriteBatchBuilder {
     this.addFrom(labels, timestampMs, this.#one, 0, startTimeMs);
   }
 
-  addHistogram(labels: Labels, timestampMs: number, histogram: FloatHistogram, startTimeMs = 0): void {
+  addHistogram(
+    labels: Labels,
+    timestampMs: number,
+    histogram: FloatHistogram | HistogramRow,
+    startTimeMs = 0,
+  ): void {
     const at = this.#begin(labels, timestampMs, startTimeMs);
     this.#histograms ??= new HistogramPacker();
     this.#histograms.add(at, histogram);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
+import { isResetSince, plus } from '../testing/histogram_objects.ts';
 import { readHistogram, writeHistogram } from './codec.ts';
 import { CounterResetHint } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
@@ -76,9 +77,9 @@ test('property: damaged bytes are refused as such or read as some histogram, and
         const histogram = readHistogram(new ByteReader(damaged));
         histogram.toString();
         histogram.compact(1_000_000);
-        histogram.detectReset(whole);
+        isResetSince(histogram, whole);
         if (!histogram.usesCustomBuckets && histogram.schema >= -4 && histogram.schema <= 8)
-          histogram.add(whole);
+          plus(histogram, whole);
       } catch (error) {
         assert.ok(error instanceof ByteFormatError, String(error));
       }

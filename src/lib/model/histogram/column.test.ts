@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { ByteReader, ByteWriter, seededRandom } from '../../base/index.ts';
 import { growingHistograms } from '../testing/growing_histograms.ts';
+import { areEqual, isResetSince, minus, plus, rowOf } from '../testing/histogram_objects.ts';
 import { BucketList } from './bucket_list.ts';
 import { readHistogram, writeHistogramRow } from './codec.ts';
 import { HistogramColumn, RowMemory } from './column.ts';
@@ -51,26 +52,28 @@ test('a row has the buckets, size and bytes of its histogram', () => {
   }
 });
 
-test('rows compare, subtract, scale and add up as their histograms do', () => {
+test('a compact row compares, subtracts, scales and adds up like one without those buckets', () => {
   const builder = new RowBuilder();
   for (const [a, rowA, b, rowB] of pairs()) {
-    assert.equal(rowA.detectReset(rowB), a.detectReset(b));
-    assert.equal(rowB.detectReset(rowA), b.detectReset(a));
-    assert.equal(rowA.equals(rowB), a.equals(b));
-    if (rowA.layout.alignsWith(rowB.layout))
-      assert.deepEqual(builder.combine(rowA, rowB, -1).toHistogram(), a.sub(b).histogram.compact());
+    assert.equal(rowA.detectReset(rowB), isResetSince(a, b));
+    assert.equal(rowB.detectReset(rowA), isResetSince(b, a));
+    assert.equal(rowA.equals(rowB), areEqual(a, b));
+    assert.deepEqual(builder.combine(rowA, rowB, -1).toHistogram(), minus(a, b).compact());
     for (const by of [-3, 0, Number.NaN]) {
       for (const operation of ['scale', 'divide'] as const) {
-        builder.copy(rowA);
-        builder[operation](by);
-        assert.ok(builder.compact().toHistogram().equals(a[operation](by).compact()), `${operation} ${by}`);
+        const [got, expected] = [rowA, rowOf(a)].map((row) => {
+          builder.copy(row);
+          builder[operation](by);
+          return builder.compact().toHistogram();
+        });
+        assert.deepEqual(got, expected, `${operation} ${by}`);
       }
     }
     if (!rowA.isOfSameKind(rowB)) continue;
     const total = new HistogramTotal();
     total.add(rowA);
     total.add(rowB);
-    assert.deepEqual(total.result('sum', 'keep')?.toHistogram(), a.add(b).histogram);
+    assert.deepEqual(total.result('sum', 'keep')?.toHistogram(), plus(a, b));
   }
 });
 
@@ -82,16 +85,20 @@ test('known resets are forgotten where a sample gets another neighbour, also in 
     const totals = new HistogramColumn(samples.length);
     const cells = Float64Array.from(samples.flatMap(({ count, sum }) => [count, sum, 0]));
     const flags = samples.map((one, i) =>
-      i > 0 && one.detectReset(at(i - 1)) ? HistogramFlag.Resets : HistogramFlag.Continues,
+      i > 0 && isResetSince(one, at(i - 1)) ? HistogramFlag.Resets : HistogramFlag.Continues,
     );
-    const matrix = { layout: BucketLayout.totals(0), cells, whole: (offset: number) => at(offset / 3) };
+    const matrix = {
+      layout: BucketLayout.totals(0),
+      cells,
+      whole: (offset: number) => rowOf(at(offset / 3)),
+    };
     totals.setRun(0, samples.length, matrix, 0, flags);
     const kept = [...samples.keys()].filter((i) => random.below(3) > 0 && at(i).counterResetHint === 0);
     const picks = kept.map((i) => (random.below(4) === 0 ? ~i : i));
     const picked = HistogramColumn.pick(totals, picks, HistogramColumn.of(samples)).withoutBuckets();
     assert.deepEqual(
       picked.toArray().map((one) => [one?.count, one?.counterResetHint === CounterResetHint.Reset]),
-      kept.map((i, k) => [at(i).count, k > 0 && at(i).detectReset(at(kept[k - 1] as number))]),
+      kept.map((i, k) => [at(i).count, k > 0 && isResetSince(at(i), at(kept[k - 1] as number))]),
     );
   }
 });

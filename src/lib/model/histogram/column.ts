@@ -12,7 +12,7 @@ export interface HistogramMatrix {
   /** Rows of `layout.width` cells. Matrices may share one array. */
   readonly cells: Float64Array;
   /** Set if the rows were read without their buckets. Decodes the sample whose row is at `offset`. */
-  readonly whole?: (offset: number) => FloatHistogram;
+  readonly whole?: (offset: number) => HistogramRow;
 }
 
 const comparedFlags = HistogramFlag.Continues | HistogramFlag.Resets;
@@ -167,9 +167,7 @@ export class HistogramColumn {
   }
 
   #detectReset(index: number, previous: number): boolean {
-    if ((this.matrices[index]?.whole ?? this.matrices[previous]?.whole) !== undefined)
-      return this.#whole(index).detectReset(this.#whole(previous));
-    return this.row(index, current).detectReset(this.row(previous, before));
+    return this.#whole(index, current).detectReset(this.#whole(previous, before));
   }
 
   setRow(index: number, matrix: HistogramMatrix | null, offset: number, flags: number): void {
@@ -290,8 +288,7 @@ export class HistogramColumn {
     return offset;
   }
 
-  #whole(index: number): FloatHistogram {
-    const whole = this.matrices[index]?.whole?.(this.offsets[index] as number);
-    return whole ?? this.row(index, current).toHistogram();
+  #whole(index: number, into: HistogramRow): HistogramRow {
+    return this.matrices[index]?.whole?.(this.offsets[index] as number) ?? this.row(index, into);
   }
 }

@@ -14,6 +14,19 @@ export interface Span {
 export const CounterResetHint = { Unknown: 0, Reset: 1, NotReset: 2, Gauge: 3 } as const;
 export type CounterResetHint = (typeof CounterResetHint)[keyof typeof CounterResetHint];
 
+export interface MergedHint {
+  readonly hint: CounterResetHint;
+  readonly collision: boolean;
+}
+
+/** A gauge makes the result a gauge, otherwise what both agree on, otherwise unknown. */
+export function mergeHints(a: CounterResetHint, b: CounterResetHint): MergedHint {
+  const { Unknown, Gauge } = CounterResetHint;
+  if (a === b) return { hint: a, collision: false };
+  if (a === Gauge || b === Gauge) return { hint: Gauge, collision: false };
+  return { hint: Unknown, collision: a !== Unknown && b !== Unknown };
+}
+
 export interface HistogramFields {
   /** -4..8: each power of two is divided into 2^schema buckets. -53: bounds are in customValues. */
   readonly schema: number;

@@ -2,11 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { HistogramError } from '../errors.ts';
-import { HistogramAccumulator } from './accumulator.ts';
+import { areEqual, isResetSince, minus, plus, rowOf } from '../testing/histogram_objects.ts';
 import { exponentialBound } from './bounds.ts';
-import { CounterResetHint, type HistogramFields, type Span } from './fields.ts';
+import { CounterResetHint, type HistogramFields, mergeHints, type Span } from './fields.ts';
 import { FloatHistogram, supportedSchema } from './float_histogram.ts';
+import { RowBuilder } from './row.ts';
 import { countsFromDeltas, deltasFromCounts, indicesOf, spansOf } from './spans.ts';
+import { HistogramTotal } from './total.ts';
 
 const spans = (...pairs: [offset: number, length: number][]): Span[] =>
   pairs.map(([offset, length]) => ({ offset, length }));
@@ -32,6 +34,20 @@ const custom = (bounds: number[], counts: number[]): FloatHistogram =>
     positiveBuckets: Float64Array.from(counts),
     customValues: Float64Array.from(bounds),
   });
+
+const times = (histogram: FloatHistogram, factor: number) => rowOf(histogram).times(factor).toHistogram();
+
+function over(histogram: FloatHistogram, divisor: number): FloatHistogram {
+  const builder = new RowBuilder();
+  builder.load(histogram);
+  return builder.divide(divisor).toHistogram();
+}
+
+function totalOf(...histograms: FloatHistogram[]): FloatHistogram {
+  const sums = new HistogramTotal();
+  for (const histogram of histograms) sums.add(rowOf(histogram));
+  return sums.result('sum', 'keep')?.toHistogram() as FloatHistogram;
+}
 
 /** A model of an exponential histogram: bucket index to count, per side. */
 interface Model {
@@ -73,11 +89,13 @@ function histogramOf(from: Model, more: Partial<HistogramFields> = {}): FloatHis
 }
 
 /** Buckets of the model that do not overlap its zero bucket, as a real source would have them. */
-const clean: fc.Arbitrary<Model> = model.map((from) => {
+function outsideZero(from: Model): Model {
   const outside = (side: Map<number, number>): Map<number, number> =>
     new Map([...side].filter(([index]) => exponentialBound(index - 1, from.schema) >= from.zeroThreshold));
   return { ...from, positive: outside(from.positive), negative: outside(from.negative) };
-});
+}
+
+const clean = model.map(outsideZero);
 
 const counted = (histogram: FloatHistogram): number =>
   histogram.zeroCount +
@@ -143,7 +161,7 @@ test('property: a sum holds every observation, in buckets of the coarser layout'
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a);
       const right = histogramOf(b);
-      const { histogram } = left.add(right);
+      const histogram = plus(left, right);
       assert.equal(histogram.schema, Math.min(a.schema, b.schema));
       assert.equal(counted(histogram), counted(left) + counted(right));
       assert.equal(histogram.count, left.count + right.count);
@@ -165,12 +183,12 @@ test('property: addition commutes, and subtraction undoes it', () => {
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a);
       const right = histogramOf(b);
-      const sum = left.add(right).histogram;
-      assert.ok(sum.compact().equals(right.add(left).histogram.compact()));
-      const back = sum.sub(right).histogram.compact();
-      const coarse = left.add(right.scale(0)).histogram;
+      const sum = plus(left, right);
+      assert.ok(areEqual(sum.compact(), plus(right, left).compact()));
+      const back = minus(sum, right).compact();
+      const coarse = plus(left, times(right, 0));
       if (coarse.zeroThreshold === back.zeroThreshold)
-        assert.ok(back.equals(coarse.compact()), `${back}\n${coarse}`);
+        assert.ok(areEqual(back, coarse.compact()), `${back}\n${coarse}`);
       assert.equal(counted(back), counted(left));
     }),
     { numRuns: 500 },
@@ -180,17 +198,11 @@ test('property: addition commutes, and subtraction undoes it', () => {
 test('property: operands are never changed', () => {
   fc.assert(
     fc.property(model, model, (a, b) => {
-      const left = histogramOf(a);
-      const right = histogramOf(b);
-      const before = JSON.stringify([left, right]);
-      const accumulator = new HistogramAccumulator(left);
-      accumulator.add(right);
-      accumulator.add(left);
-      left.add(right).histogram.compact(2);
-      left.sub(right);
-      left.detectReset(right);
-      left.scale(-2);
-      assert.equal(JSON.stringify([left, right]), before);
+      const [rowA, rowB] = [rowOf(histogramOf(a)), rowOf(histogramOf(b))];
+      rowA.plus(rowB);
+      rowA.detectReset(rowB);
+      rowA.times(-2);
+      assert.deepEqual([rowA.toHistogram(), rowB.toHistogram()], [histogramOf(a), histogramOf(b)]);
     }),
   );
 });
@@ -202,7 +214,7 @@ test('the zero buckets meet at a threshold that cuts no populated bucket', () =>
     positiveSpans: spans([1, 2]),
     positiveBuckets: Float64Array.of(3, 4),
   });
-  for (const sum of [wide.add(narrow).histogram, narrow.add(wide).histogram]) {
+  for (const sum of [plus(wide, narrow), plus(narrow, wide)]) {
     assert.equal(sum.zeroThreshold, 2);
     assert.equal(sum.zeroCount, 4);
     assert.equal(sum.compact().toString(), '{count:8, sum:0, [-2,2]:4, (2,4]:4}');
@@ -217,25 +229,20 @@ test('observations swallowed by the zero bucket are not counted again in a coars
     positiveBuckets: Float64Array.of(2, 3),
   });
   const wide = new FloatHistogram({ schema: 0, zeroThreshold: exponentialBound(1, 1), count: 0 });
-  assert.equal(counted(wide.add(fine).histogram), 5);
-  assert.equal(counted(fine.add(wide).histogram), 5);
+  assert.equal(counted(plus(wide, fine)), 5);
+  assert.equal(counted(plus(fine, wide)), 5);
 });
 
 test('custom buckets that differ meet at the bounds they share', () => {
-  const { histogram, boundsReconciled } = custom([1, 2, 5], [1, 2, 3, 4]).add(
-    custom([2, 3, 5], [10, 20, 30, 40]),
-  );
-  assert.equal(boundsReconciled, true);
+  const histogram = plus(custom([1, 2, 5], [1, 2, 3, 4]), custom([2, 3, 5], [10, 20, 30, 40]));
   assert.deepEqual([...histogram.customValues], [2, 5]);
   assert.deepEqual([...histogram.positiveBuckets], [13, 53, 44]);
-  const apart = custom([1], [1, 2]).sub(custom([2], [3, 4])).histogram;
+  const apart = minus(custom([1], [1, 2]), custom([2], [3, 4]));
   assert.deepEqual([[...apart.customValues], [...apart.positiveBuckets]], [[], [-4]]);
-  assert.equal(custom([1], [1, 2]).add(custom([1], [3, 4])).boundsReconciled, false);
 });
 
 test('exponential and custom buckets do not mix', () => {
-  assert.throws(() => mixed.add(custom([1], [1])), HistogramError);
-  assert.throws(() => new HistogramAccumulator(mixed).add(custom([1], [1])), HistogramError);
+  assert.throws(() => plus(mixed, custom([1], [1])), HistogramError);
   assert.throws(() => custom([1], [1]).reduceResolution(-1), HistogramError);
 });
 
@@ -249,16 +256,19 @@ test('hints: a gauge wins, a contradiction is unknown and reported', () => {
     [Unknown, Gauge, Gauge, false],
   ];
   for (const [a, b, hint, collision] of cases) {
-    for (const sum of [mixed.withHint(a).add(mixed.withHint(b)), mixed.withHint(b).sub(mixed.withHint(a))]) {
-      assert.deepEqual([sum.histogram.counterResetHint, sum.counterResetCollision], [hint, collision]);
+    for (const sum of [
+      plus(mixed.withHint(a), mixed.withHint(b)),
+      minus(mixed.withHint(b), mixed.withHint(a)),
+    ]) {
+      assert.deepEqual([sum.counterResetHint, mergeHints(a, b).collision], [hint, collision]);
     }
   }
-  assert.equal(mixed.scale(-1).counterResetHint, Gauge);
+  assert.equal(times(mixed, -1).counterResetHint, Gauge);
 });
 
 test('division by zero leaves totals without buckets', () => {
-  assert.equal(mixed.divide(0).toString(), '{count:+Inf, sum:+Inf, [-0.001,0.001]:+Inf}');
-  assert.equal(mixed.divide(2).toString(), mixed.scale(0.5).toString());
+  assert.equal(over(mixed, 0).toString(), '{count:+Inf, sum:+Inf, [-0.001,0.001]:+Inf}');
+  assert.equal(over(mixed, 2).toString(), times(mixed, 0.5).toString());
 });
 
 test('property: compacting changes the layout and no count', () => {
@@ -284,7 +294,7 @@ test('property: resolution may be reduced in one step or in several', () => {
     fc.property(model, (from) => {
       const histogram = histogramOf({ ...from, schema: 4 });
       const atOnce = histogram.reduceResolution(-1);
-      assert.ok(atOnce.equals(histogram.reduceResolution(2).reduceResolution(-1)));
+      assert.ok(areEqual(atOnce, histogram.reduceResolution(2).reduceResolution(-1)));
       assert.equal(counted(atOnce), counted(histogram));
     }),
   );
@@ -295,10 +305,10 @@ test('property: adding something is no reset, taking away from a populated bucke
   fc.assert(
     fc.property(clean, clean, (a, b) => {
       const before = histogramOf(a);
-      const after = before.add(histogramOf(b)).histogram;
-      assert.equal(after.detectReset(before), false, `${before}\n${after}`);
+      const after = plus(before, histogramOf(b));
+      assert.equal(isResetSince(after, before), false, `${before}\n${after}`);
       assert.equal(
-        before.detectReset(after),
+        isResetSince(before, after),
         after.count > before.count ||
           after.schema < before.schema ||
           after.zeroThreshold > before.zeroThreshold,
@@ -309,23 +319,23 @@ test('property: adding something is no reset, taking away from a populated bucke
 });
 
 test('a reset is trusted from the hint, and found in bucket, zero bucket, count and bounds', () => {
-  assert.equal(mixed.withHint(CounterResetHint.Reset).detectReset(mixed), true);
-  assert.equal(new FloatHistogram({}).withHint(CounterResetHint.NotReset).detectReset(mixed), true);
+  assert.equal(isResetSince(mixed.withHint(CounterResetHint.Reset), mixed), true);
+  assert.equal(isResetSince(new FloatHistogram({}).withHint(CounterResetHint.NotReset), mixed), true);
   const moved = new FloatHistogram({ ...mixed, positiveBuckets: Float64Array.of(1, 2, 0, 3) });
-  assert.equal(moved.detectReset(mixed), true);
-  assert.equal(new FloatHistogram({ ...mixed, zeroCount: 1 }).detectReset(mixed), true);
-  assert.equal(new FloatHistogram({ ...mixed, count: 11 }).detectReset(mixed), true);
+  assert.equal(isResetSince(moved, mixed), true);
+  assert.equal(isResetSince(new FloatHistogram({ ...mixed, zeroCount: 1 }), mixed), true);
+  assert.equal(isResetSince(new FloatHistogram({ ...mixed, count: 11 }), mixed), true);
   assert.equal(
-    new FloatHistogram({ ...mixed, zeroThreshold: 0.75 }).detectReset(mixed),
+    isResetSince(new FloatHistogram({ ...mixed, zeroThreshold: 0.75 }), mixed),
     true,
     'cuts (0.5,1]',
   );
-  assert.equal(custom([1, 5], [1, 1, 1]).detectReset(custom([1], [1, 2])), false);
-  assert.equal(custom([1, 5], [0, 2, 1]).detectReset(custom([1], [1, 2])), true);
-  assert.equal(custom([1], [20]).detectReset(mixed), true);
+  assert.equal(isResetSince(custom([1, 5], [1, 1, 1]), custom([1], [1, 2])), false);
+  assert.equal(isResetSince(custom([1, 5], [0, 2, 1]), custom([1], [1, 2])), true);
+  assert.equal(isResetSince(custom([1], [20]), mixed), true);
 });
 
-test('property: the accumulator gives the exact sum where single additions lose digits', () => {
+test('property: a total gives the exact sum where single additions lose digits', () => {
   const big = new FloatHistogram({
     count: 1e16,
     sum: 1e100,
@@ -340,51 +350,41 @@ test('property: the accumulator gives the exact sum where single additions lose 
     positiveSpans: spans([0, 2]),
     positiveBuckets: Float64Array.of(1, 1),
   });
-  const accumulator = new HistogramAccumulator(big);
-  for (let i = 0; i < 4; i++) accumulator.add(one);
-  accumulator.add(big.scale(-1));
-  const sum = accumulator.result();
-  assert.deepEqual([sum.count, sum.sum, sum.zeroCount, ...sum.positiveBuckets], [4, 4, 4, 4, 4]);
-  // Also when the large one comes after the small one.
-  const smallFirst = new HistogramAccumulator(one);
-  smallFirst.add(big);
-  smallFirst.add(big.scale(-1));
-  assert.deepEqual([smallFirst.result().count, smallFirst.result().sum], [1, 1]);
+  for (const schema of [-1, 0, 1]) {
+    const small = new FloatHistogram({ ...one, schema });
+    const sum = totalOf(big, small, small, small, new FloatHistogram({ ...times(big, -1), schema: 2 }));
+    assert.deepEqual([sum.count, sum.sum, sum.zeroCount, ...sum.positiveBuckets], [3, 3, 3, 3, 3]);
+  }
   fc.assert(
     fc.property(fc.array(clean, { minLength: 1, maxLength: 5 }), (models) => {
-      const [first, ...rest] = models.map((from) => histogramOf(from));
-      assert.ok(first !== undefined);
-      const running = new HistogramAccumulator(first);
-      let plain = first;
-      for (const histogram of rest) {
-        running.add(histogram);
-        plain = plain.add(histogram).histogram;
-      }
-      assert.ok(running.result().compact().equals(plain.compact()), `${running.result()}\n${plain}`);
+      const all = models.map((from, schema) => histogramOf(outsideZero({ ...from, schema })));
+      assert.deepEqual(totalOf(...all).compact(), all.reduce(plus).compact());
     }),
     { numRuns: 300 },
   );
 });
 
-test('the accumulator reconciles custom bounds', () => {
-  const accumulator = new HistogramAccumulator(custom([1, 2, 5], [1, 2, 3, 4]));
-  assert.equal(accumulator.add(custom([1, 2, 5], [1, 1, 1, 1])).boundsReconciled, false);
-  assert.equal(accumulator.add(custom([2, 3, 5], [10, 20, 30, 40])).boundsReconciled, true);
-  assert.equal(accumulator.result().toString(), '{count:114, sum:21, [-Inf,2]:15, (2,5]:54, (5,+Inf]:45}');
+test('a total reconciles custom bounds', () => {
+  const sum = totalOf(
+    custom([1, 2, 5], [1, 2, 3, 4]),
+    custom([1, 2, 5], [1, 1, 1, 1]),
+    custom([2, 3, 5], [10, 20, 30, 40]),
+  );
+  assert.equal(sum.toString(), '{count:114, sum:21, [-Inf,2]:15, (2,5]:54, (5,+Inf]:45}');
 });
 
 test('equality is of layout and bits: empty spans do not count, -0 does', () => {
   const split = new FloatHistogram({ ...mixed, positiveSpans: spans([0, 1], [0, 1], [0, 0], [1, 2]) });
-  assert.equal(mixed.equals(split), true);
-  assert.equal(mixed.equals(mixed.compact()), false);
+  assert.equal(areEqual(mixed, split), true);
+  assert.equal(areEqual(mixed, mixed.compact()), false);
   assert.equal(
-    mixed.equals(new FloatHistogram({ ...mixed, positiveBuckets: Float64Array.of(2, 1, -0, 3) })),
+    areEqual(mixed, new FloatHistogram({ ...mixed, positiveBuckets: Float64Array.of(2, 1, -0, 3) })),
     false,
   );
-  assert.equal(mixed.equals(new FloatHistogram({ ...mixed, sum: Number.NaN })), false);
+  assert.equal(areEqual(mixed, new FloatHistogram({ ...mixed, sum: Number.NaN })), false);
   const nan = new FloatHistogram({ sum: Number.NaN });
-  assert.equal(nan.equals(new FloatHistogram({ sum: Number.NaN })), true);
-  assert.equal(nan.equals(FloatHistogram.stale), false);
+  assert.equal(areEqual(nan, new FloatHistogram({ sum: Number.NaN })), true);
+  assert.equal(areEqual(nan, FloatHistogram.stale), false);
   assert.equal(FloatHistogram.stale.isStale, true);
 });
 
@@ -393,7 +393,7 @@ test('property: what the operations make of valid histograms is valid', () => {
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a, { isInteger: true });
       left.validate();
-      left.add(histogramOf(b)).histogram.validate();
+      plus(left, histogramOf(b)).validate();
       left.compact(1).validate();
       const deltas = deltasFromCounts(left.positiveBuckets);
       assert.deepEqual(countsFromDeltas(deltas), left.positiveBuckets);

@@ -1,24 +1,17 @@
 /**
  * A native histogram sample (Prometheus native histogram specification): exponential or custom buckets, counts
- * held as floats whether they came as integers or not. Immutable: every operation gives a new one, parts that
- * do not change are shared. For adding up many, HistogramAccumulator works in place.
+ * held as floats whether they came as integers or not. Immutable. Decoders and API results use it; storage and arithmetic
+ * use `HistogramRow`.
  */
-import { addFields, reduceFields, scaleFields } from './arithmetic.ts';
-import { exponentialSchemaMax, isCustomSchema, isExponentialSchema, sameBounds } from './bounds.ts';
+import { HistogramError } from '../errors.ts';
+import { exponentialSchemaMax, isCustomSchema, isExponentialSchema } from './bounds.ts';
 import { allBuckets, negativeBuckets, positiveBuckets, zeroBucket } from './buckets.ts';
 import { type Bucket, CounterResetHint, type HistogramFields, type Span } from './fields.ts';
+import { BucketLayout, fillCells, HistogramCell } from './layout.ts';
 import { histogramNotation, histogramText } from './print.ts';
-import { detectReset } from './reset.ts';
-import { compactSide, type SpannedBuckets, sameLayout, sideOf, spanned } from './spans.ts';
+import { rescaled } from './reconcile.ts';
+import { compactSide, type SpannedBuckets, sideOf, spanned } from './spans.ts';
 import { validateHistogram } from './validate.ts';
-
-export interface HistogramSum {
-  readonly histogram: FloatHistogram;
-  /** One operand says that the counter was reset, the other that it was not: worth a warning to the user. */
-  readonly counterResetCollision: boolean;
-  /** The custom bounds differed, so that the result has only those in common: worth an info. */
-  readonly boundsReconciled: boolean;
-}
 
 const noSpans: readonly Span[] = [];
 const noBuckets = new Float64Array(0);
@@ -62,30 +55,6 @@ export class FloatHistogram implements HistogramFields {
     return isCustomSchema(this.schema);
   }
 
-  /** Throws HistogramError for two of different kinds (exponential, custom). */
-  add(other: FloatHistogram): HistogramSum {
-    const { fields, ...remarks } = addFields(this, other, 1);
-    return { histogram: new FloatHistogram(fields), ...remarks };
-  }
-
-  /** As add. PromQL's minus operator also has to mark its result as a gauge. */
-  sub(other: FloatHistogram): HistogramSum {
-    const { fields, ...remarks } = addFields(this, other, -1);
-    return { histogram: new FloatHistogram(fields), ...remarks };
-  }
-
-  scale(factor: number): FloatHistogram {
-    return new FloatHistogram(scaleFields(this, (value) => value * factor, factor < 0));
-  }
-
-  /** Divides all counts and the sum. Division by zero leaves no buckets, and infinite or NaN totals. */
-  divide(divisor: number): FloatHistogram {
-    const scaled = scaleFields(this, (value) => value / divisor, divisor < 0);
-    if (divisor !== 0) return new FloatHistogram(scaled);
-    const none = { positiveSpans: noSpans, negativeSpans: noSpans };
-    return new FloatHistogram({ ...scaled, ...none, positiveBuckets: noBuckets, negativeBuckets: noBuckets });
-  }
-
   /** Without empty buckets, except up to emptyMax of them in a row between two populated ones. */
   compact(emptyMax = 0): FloatHistogram {
     const positive = compactSpanned(this.positiveSpans, this.positiveBuckets, emptyMax);
@@ -101,35 +70,29 @@ export class FloatHistogram implements HistogramFields {
 
   /** At a lower exponential schema. Throws HistogramError for custom buckets and for a schema that is not lower. */
   reduceResolution(schema: number): FloatHistogram {
-    return new FloatHistogram(reduceFields(this, schema));
+    if (this.usesCustomBuckets || isCustomSchema(schema) || !(schema < this.schema))
+      throw new HistogramError(
+        'histogram_resolution',
+        `cannot reduce resolution from schema ${this.schema} to ${schema}`,
+      );
+    const own = BucketLayout.of(this);
+    const counts = { layout: own, cells: fillCells(new Float64Array(own.width), this), offset: 0 };
+    const { layout, cells } = rescaled(counts, { ...this, schema }, () => true);
+    const negativeAt = HistogramCell.Buckets + layout.positiveCount;
+    return new FloatHistogram({
+      ...this,
+      schema,
+      positiveSpans: layout.positiveSpans,
+      positiveBuckets: cells.subarray(HistogramCell.Buckets, negativeAt),
+      negativeSpans: layout.negativeSpans,
+      negativeBuckets: cells.subarray(negativeAt),
+    });
   }
 
   withHint(counterResetHint: CounterResetHint): FloatHistogram {
     return counterResetHint === this.counterResetHint
       ? this
       : new FloatHistogram({ ...this, counterResetHint });
-  }
-
-  /** Whether a counter was reset between `previous` and this. */
-  detectReset(previous: FloatHistogram): boolean {
-    return detectReset(this, previous);
-  }
-
-  /** Same layout and same values, -0 and 0 told apart, NaN equal to NaN; the hint does not count. */
-  equals(other: FloatHistogram): boolean {
-    return (
-      this.schema === other.schema &&
-      this.isStale === other.isStale &&
-      Object.is(this.count, other.count) &&
-      Object.is(this.sum, other.sum) &&
-      this.zeroThreshold === other.zeroThreshold &&
-      Object.is(this.zeroCount, other.zeroCount) &&
-      (!this.usesCustomBuckets || sameBounds(this.customValues, other.customValues)) &&
-      sameCounts(this.positiveBuckets, other.positiveBuckets) &&
-      sameCounts(this.negativeBuckets, other.negativeBuckets) &&
-      sameLayout(this.positiveSpans, other.positiveSpans, this.positiveBuckets.length) &&
-      sameLayout(this.negativeSpans, other.negativeSpans, this.negativeBuckets.length)
-    );
   }
 
   /** Throws HistogramError naming what contradicts what. */
@@ -195,8 +158,4 @@ function compactSpanned(spans: readonly Span[], buckets: Float64Array, emptyMax:
   return buckets.length === 0
     ? { spans: noSpans, buckets }
     : spanned(compactSide(sideOf(spans, buckets), emptyMax));
-}
-
-function sameCounts(a: Float64Array, b: Float64Array): boolean {
-  return a.length === b.length && a.every((count, i) => Object.is(count, b[i]));
 }

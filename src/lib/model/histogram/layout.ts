@@ -118,6 +118,18 @@ export class BucketLayout implements LayoutFields {
     );
   }
 
+  /** Unlike `fits`, ignores how the buckets are divided into spans. */
+  hasSameBuckets(other: BucketLayout): boolean {
+    return (
+      this === other ||
+      (this.schema === other.schema &&
+        this.zeroThreshold === other.zeroThreshold &&
+        this.width === other.width &&
+        sameBounds(this.customValues, other.customValues) &&
+        contains(this.keys, other.keys))
+    );
+  }
+
   /**
    * Whether rows of the two combine bucket by bucket, at the lower of their schemas. Other histograms have to be
    * reconciled one by one, because the width of their common zero bucket depends on their counts.
@@ -156,7 +168,7 @@ export class BucketLayout implements LayoutFields {
   #reducedTo(schema: number): { readonly keys: readonly number[]; readonly layout: BucketLayout } {
     if (this.#reduced?.layout.schema === schema) return this.#reduced;
     const keys = this.keys.map((key) => {
-      const base = isNegative(key) ? negativeKey : 0;
+      const base = baseOfKey(key);
       return base + targetIndex(key - base, this.schema, schema);
     });
     const scale = { schema, zeroThreshold: this.zeroThreshold, customValues: this.customValues };
@@ -183,6 +195,22 @@ export class BucketLayout implements LayoutFields {
 
 function isNegative(key: number): boolean {
   return key > negativeKey / 2;
+}
+
+/** What was added to the bucket's index. */
+export function baseOfKey(key: number): number {
+  return isNegative(key) ? negativeKey : 0;
+}
+
+/** Copies the histogram into the first cells. */
+export function fillCells(cells: Float64Array, histogram: HistogramFields): Float64Array {
+  const { positiveBuckets, negativeBuckets } = histogram;
+  cells[HistogramCell.Count] = histogram.count;
+  cells[HistogramCell.Sum] = histogram.sum;
+  cells[HistogramCell.Zero] = histogram.zeroCount;
+  cells.set(positiveBuckets, HistogramCell.Buckets);
+  if (negativeBuckets.length > 0) cells.set(negativeBuckets, HistogramCell.Buckets + positiveBuckets.length);
+  return cells;
 }
 
 function bucketsIn(spans: readonly Span[]): number {

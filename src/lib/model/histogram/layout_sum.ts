@@ -6,7 +6,8 @@
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
 import { isCustomSchema, isExponentialSchema, sameBounds } from './bounds.ts';
 import { BucketLayout, type BucketScale, HistogramCell, negativeKey } from './layout.ts';
-import type { HistogramRow, RowBuilder } from './row.ts';
+import { commonScale, type KeepsHidden, regrouping } from './reconcile.ts';
+import { type HistogramRow, RowBuilder } from './row.ts';
 
 const factor = 2 ** -32;
 const { Buckets } = HistogramCell;
@@ -88,10 +89,30 @@ export class LayoutSum {
 
   /** Adds a sum of the same scale. */
   merge(other: LayoutSum): void {
-    eachCell(this.#stretchesFor(other.layout), (cell, own) => {
-      addToPair(this.#pairs, own * 2, other.#sum(cell));
-      this.#pairs[own * 2 + 1] = this.#lost(own) + other.#lost(cell);
-    });
+    eachCell(this.#stretchesFor(other.layout), (cell, own) => this.#addCell(own, other, cell));
+  }
+
+  /** A new sum of both, at their common scale. */
+  reconciledWith(other: LayoutSum): LayoutSum {
+    const scale = commonScale(this.scaledSum(new RowBuilder()), other.scaledSum(new RowBuilder()));
+    const sum = this.#used().#atScale(scale, () => true);
+    sum.merge(other.#used().#atScale(scale));
+    return sum;
+  }
+
+  #atScale(scale: BucketScale, keepsHidden?: KeepsHidden): LayoutSum {
+    const { layout, targets } = regrouping(this.layout, scale, keepsHidden);
+    const sum = new LayoutSum(layout);
+    for (const [cell, target] of targets.entries()) {
+      const isDropped = target < 0 || (layout.usesCustomBuckets && this.#sum(cell) + this.#lost(cell) === 0);
+      if (!isDropped) sum.#addCell(target, this, cell);
+    }
+    return sum;
+  }
+
+  #addCell(own: number, other: LayoutSum, cell: number): void {
+    addToPair(this.#pairs, own * 2, other.#sum(cell));
+    this.#pairs[own * 2 + 1] = this.#lost(own) + other.#lost(cell);
   }
 
   /** What was added, times 2^-32. With `keepsLayout`, buckets that no histogram had may be there, empty. */

@@ -6,8 +6,9 @@ import { ByteFormatError, ByteReader, ByteWriter, copyBytes, sameBytes } from '.
 import type { HistogramColumn } from './column.ts';
 import type { HistogramFields, Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
+import { fillCells, HistogramCell, type LayoutFields } from './layout.ts';
 import { readLayout, writeLayout } from './layout_codec.ts';
-import { HistogramFlag, HistogramRow } from './row.ts';
+import { flagsOf, HistogramFlag, HistogramRow, RowBuilder } from './row.ts';
 import { readRow, skipRow, writeRow } from './row_codec.ts';
 import { sideOf, spanned } from './spans.ts';
 
@@ -15,13 +16,28 @@ import { sideOf, spanned } from './spans.ts';
 const Place = { LayoutAt: 0, LayoutBytes: 1, RowAt: 2, RowBytes: 3 } as const;
 const placeFields = 4;
 
-const row = new HistogramRow();
+const decoded = new RowBuilder();
 const viewed = new HistogramRow();
+let fieldCells = new Float64Array(64);
+
+/** A copy of the sample in `builder`, by default in a new one. Null for a float. */
+export function histogramAt(
+  histograms: PackedHistograms | HistogramColumn | undefined,
+  i: number,
+  builder?: RowBuilder,
+): HistogramRow | null {
+  if (histograms === undefined || !histograms.has(i)) return null;
+  const into = builder ?? new RowBuilder();
+  return histograms instanceof PackedHistograms
+    ? histograms.decode(i, into)
+    : into.copy(histograms.row(i, viewed));
+}
 
 /** Immutable. Slices and picks share the bytes. */
 export class PackedHistograms {
   readonly #view: DataView;
   readonly #places: readonly number[];
+  #reader: ByteReader | undefined;
 
   constructor(view: DataView, places: readonly number[]) {
     this.#view = view;
@@ -29,7 +45,7 @@ export class PackedHistograms {
   }
 
   /** Null stands for a float. */
-  static of(histograms: readonly (HistogramFields | null)[]): PackedHistograms {
+  static of(histograms: readonly (HistogramFields | HistogramRow | null)[]): PackedHistograms {
     const packer = new HistogramPacker();
     for (const [i, histogram] of histograms.entries()) if (histogram !== null) packer.add(i, histogram);
     return packer.finish(histograms.length);
@@ -37,7 +53,7 @@ export class PackedHistograms {
 
   static ofColumn(column: HistogramColumn): PackedHistograms {
     const packer = new HistogramPacker();
-    for (let i = 0; i < column.length; i++) if (column.has(i)) packer.add(i, column.row(i, viewed).view());
+    for (let i = 0; i < column.length; i++) if (column.has(i)) packer.add(i, column.row(i, viewed));
     return packer.finish(column.length);
   }
 
@@ -140,13 +156,17 @@ export class PackedHistograms {
 
   /** A new object, or null for a float. */
   at(i: number): FloatHistogram | null {
-    if (!this.has(i)) return null;
-    const reader = new ByteReader(this.#view);
+    return this.has(i) ? this.decode(i, decoded).toHistogram() : null;
+  }
+
+  /** Starts `builder` with the sample, which must be a histogram. */
+  decode(i: number, builder: RowBuilder): HistogramRow {
+    this.#reader ??= new ByteReader(this.#view);
+    const reader = this.#reader;
     reader.seek(this.#place(i, Place.LayoutAt));
-    row.layout = readLayout(reader, reader.varint());
-    if (row.cells.length < row.layout.width) row.cells = new Float64Array(row.layout.width);
+    const row = builder.begin(readLayout(reader, reader.varint()), 0);
     row.flags = readRow(this.#view, this.#rowStart(i), row.layout.width, row.cells, 0);
-    return row.toHistogram();
+    return row;
   }
 
   toArray(): (FloatHistogram | null)[] {
@@ -193,13 +213,32 @@ export class HistogramPacker {
   }
 
   /** Copies the histogram of the sample at `index`, which follows those added before. */
-  add(index: number, given: HistogramFields): void {
+  add(index: number, given: HistogramFields | HistogramRow): void {
+    if (given instanceof HistogramRow) {
+      const { layout, flags, cells, offset } = given.exact();
+      if (layout.matchesSpans) this.#add(index, layout, flags, cells, offset, layout.width);
+      else this.add(index, given.view());
+      return;
+    }
     const histogram = withMatchingSpans(given);
+    const width = HistogramCell.Buckets + histogram.positiveBuckets.length + histogram.negativeBuckets.length;
+    if (fieldCells.length < width) fieldCells = new Float64Array(width);
+    this.#add(index, histogram, flagsOf(histogram), fillCells(fieldCells, histogram), 0, width);
+  }
+
+  #add(
+    index: number,
+    layout: LayoutFields,
+    flags: number,
+    cells: Float64Array,
+    offset: number,
+    width: number,
+  ): void {
     const out = this.#out;
     const layoutAt = out.length;
-    writeLayout(out, histogram);
+    writeLayout(out, layout);
     const rowAt = out.length;
-    writeRow(out, histogram);
+    writeRow(out, flags, cells, offset, width);
     padded(this.#places, index).push(layoutAt, rowAt - layoutAt, rowAt, out.length - rowAt);
   }
 

@@ -1,81 +1,104 @@
 /**
- * Bringing two histograms to one layout before they are added or compared: zero buckets of different width,
- * custom bounds that differ. Widening a zero bucket swallows whole buckets only, so a threshold
- * that would cut a populated one moves out to its far end.
+ * Brings histograms to one scale before they are added or compared. Exponential ones meet at the lower schema and at a zero
+ * bucket that cuts no populated bucket, and custom ones at the bounds that both have.
  */
-import { bucketBound, customBucketsSchema, exponentialBound } from './bounds.ts';
-import type { HistogramFields } from './fields.ts';
-import { type Side, sideOf } from './spans.ts';
+import { HistogramError } from '../errors.ts';
+import { bucketBound, exponentialBound, intersectBounds, targetIndex } from './bounds.ts';
+import { BucketLayout, type BucketScale, baseOfKey, HistogramCell } from './layout.ts';
 
-export interface ZeroBucketAt {
-  readonly zeroCount: number;
-  /** As asked, or larger. */
-  readonly threshold: number;
+const { Count, Sum, Zero, Buckets } = HistogramCell;
+
+interface Counts {
+  readonly layout: BucketLayout;
+  readonly cells: Float64Array;
+  readonly offset: number;
 }
 
-/** What the zero bucket would hold if it were widened to at least `threshold`. */
-export function zeroCountAt(histogram: HistogramFields, threshold: number): ZeroBucketAt {
-  if (threshold === histogram.zeroThreshold) return { zeroCount: histogram.zeroCount, threshold };
-  const sides = [
-    sideOf(histogram.positiveSpans, histogram.positiveBuckets),
-    sideOf(histogram.negativeSpans, histogram.negativeBuckets),
-  ];
-  // Widening for one side may reach into the other; every round moves past at least one bucket, so it ends.
-  let reached = threshold;
-  for (;;) {
-    let zeroCount = histogram.zeroCount;
-    let next = reached;
-    for (const side of sides) {
-      const swallowed = swallow(side, histogram.schema, next);
-      zeroCount += swallowed.count;
-      next = swallowed.threshold;
-    }
-    if (Object.is(next, reached)) return { zeroCount, threshold: reached };
-    reached = next;
+/** Throws HistogramError if one has exponential and the other custom buckets. */
+export function commonScale(a: Counts, b: Counts): BucketScale {
+  const [left, right] = [a.layout, b.layout];
+  if (left.usesCustomBuckets !== right.usesCustomBuckets)
+    throw new HistogramError(
+      'histogram_incompatible_schema',
+      'cannot apply this operation on histograms with a mix of exponential and custom bucket schemas',
+    );
+  let [zeroThreshold, other] = [left.zeroThreshold, right.zeroThreshold];
+  // Each round passes a populated bucket. Unlike `!==`, this condition is false for NaN.
+  while (zeroThreshold < other || zeroThreshold > other) {
+    if (zeroThreshold > other) other = uncutThreshold(b, zeroThreshold);
+    else zeroThreshold = uncutThreshold(a, other);
   }
+  const customValues = intersectBounds(left.customValues, right.customValues);
+  return { schema: Math.min(left.schema, right.schema), zeroThreshold, customValues };
 }
 
-function swallow(side: Side, schema: number, threshold: number): { count: number; threshold: number } {
-  let count = 0;
-  for (let i = 0; i < side.indices.length; i++) {
-    const index = side.indices[i] as number;
-    if (exponentialBound(index - 1, schema) >= threshold) break;
-    const inside = side.counts[i] as number;
-    count += inside;
+/** The threshold, or the far end of a populated bucket that it would cut. */
+function uncutThreshold({ layout: { keys, schema }, cells, offset }: Counts, threshold: number): number {
+  for (const [i, key] of keys.entries()) {
+    const index = key - baseOfKey(key);
+    if (cells[offset + Buckets + i] === 0 || exponentialBound(index - 1, schema) >= threshold) continue;
     const upper = exponentialBound(index, schema);
-    if (upper > threshold) return { count, threshold: inside === 0 ? threshold : upper };
+    if (upper > threshold) return upper;
   }
-  return { count, threshold };
+  return threshold;
 }
 
-/** The position of the first bucket that does not begin inside the zero bucket. */
-export function outsideFrom(indices: Int32Array, schema: number, threshold: number): number {
-  let from = 0;
-  while (from < indices.length && exponentialBound((indices[from] as number) - 1, schema) < threshold) from++;
-  return from;
+export interface Regrouping {
+  readonly layout: BucketLayout;
+  /** For each cell of the source, the cell of `layout` that it is added to, or -1. */
+  readonly targets: readonly number[];
 }
 
-/** Without the buckets that begin inside the zero bucket. */
-export function outsideThreshold(side: Side, schema: number, threshold: number): Side {
-  const from = outsideFrom(side.indices, schema, threshold);
-  return from === 0 ? side : { indices: side.indices.subarray(from), counts: side.counts.subarray(from) };
-}
+/** Whether a bucket stays although it lies wholly inside the zero bucket of its own histogram. */
+export type KeepsHidden = (isNegative: boolean) => boolean;
 
-/** Where buckets under the bounds `from` go under `bounds`, which are some of them; the last one reaches to +Inf. */
-export function customTargets(indices: Int32Array, from: Float64Array, bounds: Float64Array): Int32Array {
-  let target = 0;
-  return indices.map((index) => {
-    const upper = bucketBound(index, customBucketsSchema, from);
-    while (target < bounds.length && (bounds[target] as number) < upper) target++;
-    return target;
-  });
-}
-
-/** Counts per bucket of `bounds` (some of `from`), the last one to +Inf. */
-export function mapCustomSide(side: Side, from: Float64Array, bounds: Float64Array): Float64Array {
-  const counts = new Float64Array(bounds.length + 1);
-  for (const [i, target] of customTargets(side.indices, from, bounds).entries()) {
-    counts[target] = (counts[target] as number) + (side.counts[i] as number);
+/** `scale` must be no finer than that of `from`. */
+export function regrouping(from: BucketLayout, scale: BucketScale, keepsHidden?: KeepsHidden): Regrouping {
+  if (from.usesCustomBuckets) return customRegrouping(from, scale);
+  const { schema, zeroThreshold } = scale;
+  const targets: number[] = [Count, Sum, Zero];
+  const keys: number[] = [];
+  for (const key of from.keys) {
+    const base = baseOfKey(key);
+    const index = targetIndex(key - base, from.schema, schema);
+    if (zeroThreshold > from.zeroThreshold && exponentialBound(key - base - 1, from.schema) < zeroThreshold)
+      targets.push(Zero);
+    else if (
+      !keepsHidden?.(base !== 0) &&
+      zeroThreshold > 0 &&
+      exponentialBound(index, schema) <= zeroThreshold
+    )
+      targets.push(-1);
+    else {
+      if (keys.at(-1) !== base + index) keys.push(base + index);
+      targets.push(Buckets + keys.length - 1);
+    }
   }
-  return counts;
+  return { layout: BucketLayout.ofKeys(scale, keys), targets };
+}
+
+/** The layout has every bucket of the bounds. */
+function customRegrouping(from: BucketLayout, scale: BucketScale): Regrouping {
+  const bounds = scale.customValues;
+  const targets: number[] = [Count, Sum, Zero];
+  let index = 0;
+  for (const key of from.keys) {
+    const upper = bucketBound(key, from.schema, from.customValues);
+    while (index < bounds.length && (bounds[index] as number) < upper) index++;
+    targets.push(Buckets + index);
+  }
+  return { layout: BucketLayout.ofKeys(scale, [...bounds.keys(), bounds.length]), targets };
+}
+
+/** The same observations at another scale, in new cells. */
+export function rescaled(from: Counts, scale: BucketScale, keepsHidden?: KeepsHidden): Counts {
+  const { layout, targets } = regrouping(from.layout, scale, keepsHidden);
+  const cells = new Float64Array(layout.width);
+  for (let i = 0; i < targets.length; i++) {
+    const target = targets[i] as number;
+    const count = from.cells[from.offset + i] as number;
+    if (i < Buckets) cells[i] = count;
+    else if (target >= 0) (cells[target] as number) += count;
+  }
+  return { layout, cells, offset: 0 };
 }

@@ -1,8 +1,9 @@
 /** One histogram as a row of cells. A loop points one `HistogramRow` at each sample in turn, and so allocates nothing. */
-import { mergeHints } from './arithmetic.ts';
-import { CounterResetHint, type HistogramFields, type Span } from './fields.ts';
+import { sameBounds } from './bounds.ts';
+import { CounterResetHint, type HistogramFields, mergeHints, type Span } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
-import { BucketLayout, HistogramCell, sizeOfWords } from './layout.ts';
+import { BucketLayout, type BucketScale, fillCells, HistogramCell, sizeOfWords } from './layout.ts';
+import { commonScale, type KeepsHidden, rescaled } from './reconcile.ts';
 
 export const HistogramFlag = {
   /** The mask of the `CounterResetHint`. */
@@ -46,6 +47,10 @@ export class HistogramRow {
     return (this.flags & HistogramFlag.Compact) !== 0;
   }
 
+  get isStale(): boolean {
+    return (this.flags & HistogramFlag.Stale) !== 0;
+  }
+
   /** See `sizeOfWords`. */
   get size(): number {
     const { positiveSpans, negativeSpans, customValues, positiveCount, width } = this.layout;
@@ -86,67 +91,109 @@ export class HistogramRow {
     );
   }
 
-  /** As `FloatHistogram.equals`. */
+  /** Whether both have the same buckets and values. -0 differs from 0, NaN equals NaN, and the hint does not count. */
   equals(other: HistogramRow): boolean {
     if (!Object.is(this.count, other.count) || !Object.is(this.sum, other.sum)) return false;
-    if (this.layout !== other.layout || this.flags !== other.flags || this.isCompact)
-      return this.toHistogram().equals(other.toHistogram());
-    for (let i: number = Zero; i < this.layout.width; i++)
-      if (!Object.is(this.cells[this.offset + i], other.cells[other.offset + i])) return false;
+    const a = this.exact();
+    const b = other.exact();
+    if (a.isStale !== b.isStale || !a.layout.hasSameBuckets(b.layout)) return false;
+    for (let i: number = Zero; i < a.layout.width; i++)
+      if (!Object.is(a.cells[a.offset + i], b.cells[b.offset + i])) return false;
     return true;
   }
 
-  /** A copy with cells of its own. */
-  owned(): HistogramRow {
-    return new RowBuilder().copy(this);
+  /** A copy with cells of its own. It overwrites `reused`, which must be an earlier result of this method. */
+  owned(reused: HistogramRow = new HistogramRow()): HistogramRow {
+    const { layout } = this;
+    if (reused.cells.length < layout.width) reused.cells = new Float64Array(layout.width);
+    copyCells(this.cells, this.offset, reused.cells, 0, layout.width);
+    reused.layout = layout;
+    reused.flags = this.flags;
+    return reused;
+  }
+
+  /** A row whose layout has only the histogram's buckets: this one, unless it is compact. */
+  exact(): HistogramRow {
+    if (!this.isCompact) return this;
+    const row = this.owned();
+    const { cells, layout } = row;
+    const keys = layout.keys.filter((_, i) => cells[Buckets + i] !== 0);
+    for (let i: number = Buckets, kept = i; i < layout.width; i++)
+      if (cells[i] !== 0) cells[kept++] = cells[i] as number;
+    row.layout = BucketLayout.ofKeys(layout, keys);
+    row.flags &= ~HistogramFlag.Compact;
+    return row;
+  }
+
+  /** As `RowBuilder.combine`, in a new row. Empty buckets stay, unless the custom bounds differ. */
+  plus(other: HistogramRow, sign: 1 | -1 = 1): HistogramRow {
+    const sum = new RowBuilder().combine(this.exact(), other.exact(), sign);
+    if (this.hasSameBounds(other)) sum.flags &= ~HistogramFlag.Compact;
+    return sum.exact();
+  }
+
+  /** As `RowBuilder.scale`, in a new row. */
+  times(factor: number): HistogramRow {
+    const builder = new RowBuilder();
+    builder.copy(this);
+    return builder.scale(factor);
+  }
+
+  /** False if a sum would have only the custom bounds that both share. */
+  hasSameBounds(other: HistogramRow): boolean {
+    return sameBounds(this.layout.customValues, other.layout.customValues);
   }
 
   /** An object that shares no cells. */
   toHistogram(): FloatHistogram {
+    if (this.isCompact) return this.view();
     return this.#withBuckets(this.cells.slice(this.offset + Buckets, this.offset + this.layout.width));
   }
 
   /** Several times faster than `toHistogram`, but valid only as long as the cells are. */
   view(): FloatHistogram {
-    if (this.isCompact) return this.toHistogram();
-    return this.#withBuckets(this.cells.subarray(this.offset + Buckets, this.offset + this.layout.width));
+    const row = this.exact();
+    return row.#withBuckets(row.cells.subarray(row.offset + Buckets, row.offset + row.layout.width));
   }
 
-  #withBuckets(all: Float64Array): FloatHistogram {
+  #withBuckets(buckets: Float64Array): FloatHistogram {
     const { layout, flags } = this;
-    let own = layout;
-    let buckets = all;
-    if (this.isCompact) {
-      const keys = layout.keys.filter((_, i) => buckets[i] !== 0);
-      own = BucketLayout.ofKeys(layout, keys);
-      for (let i = 0, kept = 0; kept < keys.length; i++)
-        if (buckets[i] !== 0) buckets[kept++] = buckets[i] as number;
-      if (keys.length < buckets.length) buckets = buckets.subarray(0, keys.length);
-    }
     return new FloatHistogram({
-      schema: own.schema,
-      zeroThreshold: own.zeroThreshold,
+      schema: layout.schema,
+      zeroThreshold: layout.zeroThreshold,
       zeroCount: this.zeroCount,
       count: this.count,
       sum: this.sum,
-      positiveSpans: own.positiveSpans,
-      positiveBuckets: own.negativeCount === 0 ? buckets : buckets.subarray(0, own.positiveCount),
-      negativeSpans: own.negativeSpans,
-      negativeBuckets: own.negativeCount === 0 ? noCells : buckets.subarray(own.positiveCount),
-      customValues: own.customValues,
+      positiveSpans: layout.positiveSpans,
+      positiveBuckets: layout.negativeCount === 0 ? buckets : buckets.subarray(0, layout.positiveCount),
+      negativeSpans: layout.negativeSpans,
+      negativeBuckets: layout.negativeCount === 0 ? noCells : buckets.subarray(layout.positiveCount),
+      customValues: layout.customValues,
       counterResetHint: this.hint,
       isInteger: (flags & HistogramFlag.Integer) !== 0,
-      isStale: (flags & HistogramFlag.Stale) !== 0,
+      isStale: this.isStale,
     });
   }
 
-  /** As `FloatHistogram.detectReset`. */
+  /**
+   * Whether the counter was reset since `previous`: a count fell, a populated bucket is gone, or the scale became finer. A hint
+   * of a reset is trusted. "No reset" proves nothing, because a sum keeps that hint when one of its series disappears.
+   */
   detectReset(previous: HistogramRow): boolean {
     const { layout, hint } = this;
     if (hint === CounterResetHint.Reset) return true;
-    if (this.count < previous.count) return true;
-    if (!layout.alignsWith(previous.layout)) return this.toHistogram().detectReset(previous.toHistogram());
-    if (layout.schema > previous.layout.schema) return true;
+    if (this.count < previous.count || layout.schema > previous.layout.schema) return true;
+    if (layout.alignsWith(previous.layout)) return this.#fellSince(previous);
+    if (layout.usesCustomBuckets !== previous.layout.usesCustomBuckets) return true;
+    const scale = commonScale(this, previous);
+    return (
+      scale.zeroThreshold !== layout.zeroThreshold ||
+      atScale(this, scale).#fellSince(atScale(previous, scale))
+    );
+  }
+
+  #fellSince(previous: HistogramRow): boolean {
+    const { layout } = this;
     if (this.zeroCount < previous.zeroCount && !layout.usesCustomBuckets) return true;
     if (layout !== previous.layout || this.isCompact || previous.isCompact)
       return this.#lacksCountsOf(previous);
@@ -176,6 +223,14 @@ export class HistogramRow {
     }
     return false;
   }
+}
+
+function atScale(row: HistogramRow, scale: BucketScale, keepsHidden?: KeepsHidden): HistogramRow {
+  return Object.assign(new HistogramRow(), rescaled(row.exact(), scale, keepsHidden), { flags: row.hint });
+}
+
+export function flagsOf({ counterResetHint, isInteger, isStale }: HistogramFields): number {
+  return counterResetHint | (isInteger ? HistogramFlag.Integer : 0) | (isStale ? HistogramFlag.Stale : 0);
 }
 
 /** Computes one histogram after the other in the same cells. */
@@ -210,16 +265,8 @@ export class RowBuilder {
 
   /** Starts with a copy of the histogram. */
   load(histogram: HistogramFields): HistogramRow {
-    const flags =
-      histogram.counterResetHint |
-      (histogram.isInteger ? HistogramFlag.Integer : 0) |
-      (histogram.isStale ? HistogramFlag.Stale : 0);
-    const { cells, layout } = this.#start(BucketLayout.of(histogram, this.row.layout), flags);
-    cells[Count] = histogram.count;
-    cells[Sum] = histogram.sum;
-    cells[Zero] = histogram.zeroCount;
-    cells.set(histogram.positiveBuckets, Buckets);
-    if (layout.negativeCount > 0) cells.set(histogram.negativeBuckets, Buckets + layout.positiveCount);
+    const { cells } = this.#start(BucketLayout.of(histogram, this.row.layout), flagsOf(histogram));
+    fillCells(cells, histogram);
     return this.row;
   }
 
@@ -241,7 +288,7 @@ export class RowBuilder {
     this.#addBuckets(other, sign);
   }
 
-  /** As `FloatHistogram.scale`. */
+  /** Multiplies all counts and the sum. A negative factor makes a gauge. */
   scale(factor: number): HistogramRow {
     const { cells, layout, isCompact } = this.row;
     const { width } = layout;
@@ -253,7 +300,7 @@ export class RowBuilder {
     return this.#scaled(factor);
   }
 
-  /** As `FloatHistogram.divide`. */
+  /** As `scale`. Division by zero leaves no buckets, and infinite or NaN totals. */
   divide(divisor: number): HistogramRow {
     const { row } = this;
     if (divisor === 0) row.layout = BucketLayout.ofKeys(row.layout, []);
@@ -269,13 +316,20 @@ export class RowBuilder {
     return this.row;
   }
 
-  /** Starts with `a + sign * b` without empty buckets, for layouts that align. Its hint is that of `FloatHistogram.add`. */
-  combine(
-    a: HistogramRow,
-    b: HistogramRow,
-    sign: 1 | -1,
-    layout: BucketLayout = a.layout.union(b.layout),
-  ): HistogramRow {
+  /** Starts with `a + sign * b` without empty buckets. Throws HistogramError if only one has custom buckets. */
+  combine(a: HistogramRow, b: HistogramRow, sign: 1 | -1): HistogramRow {
+    if (a.layout.alignsWith(b.layout)) return this.combineIn(a.layout.union(b.layout), a, b, sign);
+    const scale = commonScale(a, b);
+    const right = atScale(b, scale);
+    const { positiveCount, negativeCount } = b.exact().layout;
+    const isUntouched = (isNegative: boolean): boolean =>
+      scale.schema === a.layout.schema && (isNegative ? negativeCount : positiveCount) === 0;
+    const left = atScale(a, scale, isUntouched);
+    return this.combineIn(left.layout.union(right.layout), left, right, sign);
+  }
+
+  /** As `combine`, in a layout that is a union with those of both. */
+  combineIn(layout: BucketLayout, a: HistogramRow, b: HistogramRow, sign: 1 | -1): HistogramRow {
     const flags = HistogramFlag.Compact | (a.hint === b.hint ? a.hint : mergeHints(a.hint, b.hint).hint);
     if (a.layout !== layout || b.layout !== layout) {
       this.#widen(a, layout, flags);

@@ -1,6 +1,5 @@
 /** The flags, sum and counts of one histogram as bytes, without its layout. docs/formats/histograms.md draws them. */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
-import type { HistogramFields } from './fields.ts';
 import { HistogramCell } from './layout.ts';
 import { HistogramFlag } from './row.ts';
 
@@ -18,49 +17,41 @@ function rowBytes(size: number, width: number): number {
 }
 
 /** Appends the row after its length. */
-export function writeRow(out: ByteWriter, histogram: HistogramFields): void {
-  const { count, zeroCount, positiveBuckets, negativeBuckets } = histogram;
-  const kind =
-    (histogram.isInteger ? HistogramFlag.Integer : 0) | (histogram.isStale ? HistogramFlag.Stale : 0);
-  const bits = bitsOf(zeroCount) | bitsOfAll(positiveBuckets) | bitsOfAll(negativeBuckets);
+export function writeRow(
+  out: ByteWriter,
+  flags: number,
+  cells: Float64Array,
+  offset: number,
+  width: number,
+): void {
+  const count = cells[offset + HistogramCell.Count] as number;
+  const from = offset + HistogramCell.Zero;
+  const to = offset + width;
+  let bits = 0;
+  for (let i = from; i < to; i++) bits |= bitsOf(cells[i] as number);
   const size = (bits | bitsOf(count)) < 0 ? floatSize : 4 - (Math.clz32(bits | 1) >> 3);
-  const length = rowBytes(size, HistogramCell.Buckets + positiveBuckets.length + negativeBuckets.length);
+  const length = rowBytes(size, width);
   out.varint(length);
-  out.u8(histogram.counterResetHint | kind | (size << sizeShift));
-  out.f64(histogram.sum);
+  out.u8((flags & sampleFlags) | (size << sizeShift));
+  out.f64(cells[offset + HistogramCell.Sum] as number);
   if (size === floatSize) {
     out.f64(count);
-    out.f64(zeroCount);
-    out.column(positiveBuckets);
-    out.column(negativeBuckets);
+    out.column(cells.subarray(from, to));
     return;
   }
   // Each count is written as four bytes, of which the next one overwrites the excess.
-  const at = out.reserve(length - countAt + 3);
+  let at = out.reserve(length - countAt + 3);
   const { view } = out;
   view.setInt32(at, count, true);
-  view.setInt32(at + 4, zeroCount, true);
-  out.truncate(
-    writeCounts(view, writeCounts(view, at + 4 + size, size, positiveBuckets), size, negativeBuckets),
-  );
+  at += 4;
+  for (let i = from; i < to; i++, at += size) view.setInt32(at, cells[i] as number, true);
+  out.truncate(at);
 }
 
 /** Negative unless the count is an integer from 0 to 2^31 - 1. */
 function bitsOf(count: number): number {
   const whole = count | 0;
   return whole === count && !Object.is(count, -0) ? whole : -1;
-}
-
-function bitsOfAll(counts: Float64Array): number {
-  let bits = 0;
-  for (let i = 0; i < counts.length; i++) bits |= bitsOf(counts[i] as number);
-  return bits;
-}
-
-function writeCounts(view: DataView, start: number, size: number, counts: Float64Array): number {
-  let at = start;
-  for (let i = 0; i < counts.length; i++, at += size) view.setInt32(at, counts[i] as number, true);
-  return at;
 }
 
 /** Passes a row with its length, and returns where the row begins. Throws ByteFormatError unless it has `width` cells. */

@@ -1,10 +1,8 @@
 /**
  * One side of a histogram (its positive or its negative buckets) in two forms: spans with counts, as it is
- * stored and sent, and sorted bucket indices with counts, in which merging two sides is a plain merge of two
- * sorted lists. Arithmetic goes spans → indices → spans; equal layouts skip that.
+ * stored and sent, and sorted bucket indices with counts.
  */
 
-import { targetIndex } from './bounds.ts';
 import type { Span } from './fields.ts';
 
 /** Ascending bucket indices, and a count for each. */
@@ -60,19 +58,8 @@ export function spanned(side: Side): SpannedBuckets {
   return { spans: spansOf(side.indices), buckets: side.counts };
 }
 
-/** Whether both describe the same buckets; spans of length 0 make no difference. */
-export function sameLayout(a: readonly Span[], b: readonly Span[], bucketCount: number): boolean {
-  if (a === b) return true;
-  if (a.length === b.length && a.every((s, i) => s.offset === b[i]?.offset && s.length === b[i]?.length)) {
-    return true;
-  }
-  const left = indicesOf(a, bucketCount);
-  const right = indicesOf(b, bucketCount);
-  return left.length === right.length && left.every((index, i) => index === right[i]);
-}
-
 /** Only the buckets for which `keep` says so, by position. */
-export function filterSide(side: Side, keep: (position: number) => boolean): Side {
+function filterSide(side: Side, keep: (position: number) => boolean): Side {
   const kept: number[] = [];
   for (let i = 0; i < side.indices.length; i++) if (keep(i)) kept.push(i);
   if (kept.length === side.indices.length) return side;
@@ -83,48 +70,6 @@ export function filterSide(side: Side, keep: (position: number) => boolean): Sid
     counts[i] = side.counts[kept[i] as number] as number;
   }
   return { indices, counts };
-}
-
-/** The buckets that hold something, of a dense column of counts. */
-export function populatedOf(counts: Float64Array): Side {
-  const dense: Side = { indices: Int32Array.from(counts.keys()), counts };
-  return filterSide(dense, (i) => counts[i] !== 0);
-}
-
-/** a + sign × b. */
-export function mergeSides(a: Side, b: Side, sign: 1 | -1): Side {
-  const size = a.indices.length + b.indices.length;
-  const indices = new Int32Array(size);
-  const counts = new Float64Array(size);
-  let i = 0;
-  let j = 0;
-  let length = 0;
-  while (i < a.indices.length || j < b.indices.length) {
-    const left = a.indices[i] ?? Number.POSITIVE_INFINITY;
-    const right = b.indices[j] ?? Number.POSITIVE_INFINITY;
-    indices[length] = Math.min(left, right);
-    if (left < right) counts[length] = a.counts[i] as number;
-    else if (left > right) counts[length] = sign * (b.counts[j] as number);
-    else counts[length] = (a.counts[i] as number) + sign * (b.counts[j] as number);
-    if (left <= right) i++;
-    if (right <= left) j++;
-    length++;
-  }
-  return { indices: indices.slice(0, length), counts: counts.slice(0, length) };
-}
-
-/** Merges buckets until they are those of the lower exponential schema. */
-export function reduceSide(side: Side, fromSchema: number, toSchema: number): Side {
-  if (fromSchema === toSchema) return side;
-  const indices = new Int32Array(side.indices.length);
-  const counts = new Float64Array(side.indices.length);
-  let length = 0;
-  for (let i = 0; i < side.indices.length; i++) {
-    const target = targetIndex(side.indices[i] as number, fromSchema, toSchema);
-    if (length === 0 || indices[length - 1] !== target) indices[length++] = target;
-    counts[length - 1] = (counts[length - 1] as number) + (side.counts[i] as number);
-  }
-  return { indices: indices.slice(0, length), counts: counts.slice(0, length) };
 }
 
 /** Drops empty buckets, except that up to emptyMax of them are written out where they join two others. */

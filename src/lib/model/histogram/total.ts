@@ -1,16 +1,14 @@
 /**
  * Histograms added up in parts: what sum() and avg() keep of a group at a step, also on its way between nodes. Adding in a
- * running fashion, as HistogramAccumulator does, depends on the order where resolutions, zero buckets or bounds
+ * running fashion depends on the order where resolutions, zero buckets or bounds
  * differ; here each layout is added up for itself, and the sums meet at the end in a fixed order. So every partition
  * of the histograms gives the same buckets.
  */
 
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../base/index.ts';
-import { HistogramAccumulator } from './accumulator.ts';
-import { mergeHints } from './arithmetic.ts';
 import { isCustomSchema } from './bounds.ts';
 import { readHistogramRow, writeHistogramRow } from './codec.ts';
-import { CounterResetHint, type Span } from './fields.ts';
+import { CounterResetHint, mergeHints, type Span } from './fields.ts';
 import type { BucketLayout } from './layout.ts';
 import { checkBounds, compareLayouts, LayoutSum, unscale } from './layout_sum.ts';
 import { type HistogramRow, RowBuilder } from './row.ts';
@@ -93,16 +91,12 @@ export class HistogramTotal {
    * are incompatible. Valid until the next result of any total.
    */
   result(which: 'sum' | 'avg', emptyBuckets: 'keep' | 'drop'): HistogramRow | undefined {
-    const first = this.#sums[0];
     if (this.#only !== undefined) builder.copy(this.#only);
-    else if (first === undefined) return undefined;
+    else if (this.#sums.length === 0) return undefined;
     else {
-      if (this.#sums.length === 1) first.scaledSum(builder, emptyBuckets === 'drop');
-      else {
-        const accumulator = new HistogramAccumulator(first.scaledSum(builder).toHistogram());
-        for (const other of this.#sums.slice(1)) accumulator.add(other.scaledSum(builder).toHistogram());
-        builder.load(accumulator.result());
-      }
+      this.#sums
+        .reduce((sum, other) => sum.reconciledWith(other))
+        .scaledSum(builder, emptyBuckets === 'drop');
       unscale(builder, which === 'avg' ? this.#count : 1).flags = this.#hint;
     }
     return emptyBuckets === 'drop' ? builder.compact() : builder.row;

@@ -1,6 +1,7 @@
 import type { Random } from '../../base/index.ts';
 import { CounterResetHint } from '../histogram/fields.ts';
 import { FloatHistogram } from '../histogram/float_histogram.ts';
+import { plus } from './histogram_objects.ts';
 
 /**
  * The samples of a counter whose buckets appear over time. Now and then it stands still, lowers its schema, widens its zero
@@ -27,7 +28,7 @@ export function growingHistograms(
   let total = observed(unit);
   return () => {
     if (random.below(15) === 0) total = observed(random.below(2) * total.count + unit);
-    else if (random.below(5) > 0) total = total.add(observed((1 + random.below(9)) * unit)).histogram;
+    else if (random.below(5) > 0) total = plus(total, observed((1 + random.below(9)) * unit));
     return random.below(100) === 0 ? total.withHint(CounterResetHint.Gauge) : total;
   };
 }

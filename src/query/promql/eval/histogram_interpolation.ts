@@ -1,11 +1,11 @@
 /**
  * Histograms between two samples, for smoothed selectors: every count and the sum on a straight line.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import type { HistogramRow } from '../../../lib/model/index.ts';
 import type { SeriesNotes } from './notes.ts';
 
 export interface HistogramSample {
-  readonly histogram: FloatHistogram;
+  readonly histogram: HistogramRow;
   readonly atMs: number;
 }
 
@@ -16,14 +16,17 @@ export function interpolateHistograms(
   atMs: number,
   isCounter: boolean,
   notes: SeriesNotes,
-): FloatHistogram {
+): HistogramRow {
   if (atMs === before.atMs) return before.histogram;
   if (atMs === after.atMs) return after.histogram;
   const fraction = (atMs - before.atMs) / (after.atMs - before.atMs);
-  if (isCounter && after.histogram.detectReset(before.histogram)) return after.histogram.scale(fraction);
-  const difference = after.histogram.sub(before.histogram);
-  if (difference.boundsReconciled) notes.reconciledBounds('subtraction');
-  const sum = difference.histogram.scale(fraction).add(before.histogram);
-  if (sum.boundsReconciled) notes.reconciledBounds('addition');
-  return sum.histogram;
+  if (isCounter && after.histogram.detectReset(before.histogram)) return after.histogram.times(fraction);
+  const difference = combined(after.histogram, before.histogram, -1, notes);
+  return combined(difference.times(fraction), before.histogram, 1, notes);
+}
+
+/** `a + sign * b` in a new row. Contradicting hints are not noted, since the callers handle resets. */
+export function combined(a: HistogramRow, b: HistogramRow, sign: 1 | -1, notes: SeriesNotes): HistogramRow {
+  if (!a.hasSameBounds(b)) notes.reconciledBounds(sign > 0 ? 'addition' : 'subtraction');
+  return a.plus(b, sign);
 }

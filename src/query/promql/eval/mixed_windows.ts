@@ -5,12 +5,7 @@
 
 import { floatColumn } from '../../../formats/series/index.ts';
 import type { Steps } from '../../../lib/base/index.ts';
-import {
-  type FloatHistogram,
-  type FoldedHistograms,
-  HistogramColumn,
-  type HistogramRow,
-} from '../../../lib/model/index.ts';
+import { type FoldedHistograms, HistogramColumn, HistogramRow } from '../../../lib/model/index.ts';
 import { startsAnew } from '../functions/start_times.ts';
 import type { Grid } from './grid.ts';
 import type { SeriesNotes } from './notes.ts';
@@ -42,11 +37,9 @@ export class HistogramWindow extends Window {
     return this.folded?.count ?? this.count;
   }
 
-  /** Builds an object, which is slow. */
-  at(index: number): FloatHistogram {
-    const sample = this.column.at(index);
-    if (sample === null) throw new RangeError(`a window has no histogram ${index}`);
-    return sample;
+  /** A new row that shares the column's cells. */
+  at(index: number): HistogramRow {
+    return this.column.row(index, new HistogramRow());
   }
 
   /** The first sample after `index` that is a `HistogramColumn.isBreak` or starts anew; `to` if the window has none. */

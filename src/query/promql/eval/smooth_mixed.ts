@@ -3,9 +3,9 @@
  * around it. Where floats are among those nothing is.
  */
 import {
-  CounterResetHint,
-  type FloatHistogram,
   HistogramColumn,
+  HistogramFlag,
+  HistogramRow,
   lowerBound,
   type SeriesColumns,
 } from '../../../lib/model/index.ts';
@@ -53,7 +53,7 @@ function smoothedAt(
   to: number,
   atMs: number,
   notes: SeriesNotes,
-): number | FloatHistogram | undefined {
+): number | HistogramRow | undefined {
   const { timestamps, values, histograms } = columns;
   let count = 0;
   let next = to;
@@ -76,16 +76,18 @@ function smoothedHistogram(
   to: number,
   atMs: number,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
-  const after = next < to ? histograms?.at(next) : undefined;
+): HistogramRow | undefined {
+  const after = next < to ? histograms?.row(next, new HistogramRow()) : undefined;
   if (after && timestamps[next] === atMs) return after;
-  const before = histograms?.at(next - 1);
+  const before = histograms?.row(next - 1, new HistogramRow());
   if (!before) return undefined;
-  // What it says of the sample before it is not so of the step before.
-  if (!after) return before.withHint(CounterResetHint.Unknown);
-  if (before.usesCustomBuckets !== after.usesCustomBuckets) return void notes.mixedSchemas();
-  const { Gauge } = CounterResetHint;
-  const isCounter = before.counterResetHint !== Gauge || after.counterResetHint !== Gauge;
+  if (!after) {
+    // Its hint refers to the previous sample, not to the previous step.
+    before.flags &= ~HistogramFlag.Hint;
+    return before;
+  }
+  if (before.layout.usesCustomBuckets !== after.layout.usesCustomBuckets) return void notes.mixedSchemas();
+  const isCounter = !before.isGauge || !after.isGauge;
   return interpolateHistograms(
     { histogram: before, atMs: timestamps[next - 1] as number },
     { histogram: after, atMs: timestamps[next] as number },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { seededRandom } from '../../../lib/base/index.ts';
-import { HistogramColumn, RowBuilder } from '../../../lib/model/index.ts';
+import { CounterResetHint, HistogramColumn, RowBuilder } from '../../../lib/model/index.ts';
 import { growingHistograms } from '../../../lib/model/testing/growing_histograms.ts';
 import type { Annotations } from '../eval/annotations.ts';
 import { HistogramWindow } from '../eval/mixed_windows.ts';
@@ -32,7 +32,12 @@ test('the ends and breaks of a window give the same change, bit for bit, as all 
       window.to = window.from + length;
       assert.deepEqual(
         withNotes((notes) => histogramChange(window, starts, isCounter, notes, builder)?.toHistogram()),
-        withNotes((notes) => reconciledChange(window, starts, isCounter, notes)),
+        withNotes((notes) =>
+          reconciledChange(window, starts, isCounter, notes)
+            ?.toHistogram()
+            .withHint(CounterResetHint.Gauge)
+            .compact(),
+        ),
         `from sample ${window.from} of seed ${seed}`,
       );
     }

@@ -2,15 +2,10 @@
  * How far the histograms of a window went up from its first to its last: the difference of the two, and for counters
  * what they had reached before each reset.
  */
-import {
-  BucketLayout,
-  CounterResetHint,
-  FloatHistogram,
-  HistogramRow,
-  RowBuilder,
-} from '../../../lib/model/index.ts';
+import { BucketLayout, CounterResetHint, HistogramRow, RowBuilder } from '../../../lib/model/index.ts';
+import { combined } from '../eval/histogram_interpolation.ts';
 import type { HistogramWindow } from '../eval/mixed_windows.ts';
-import type { HistogramOperation, SeriesNotes } from '../eval/notes.ts';
+import type { SeriesNotes } from '../eval/notes.ts';
 import { noteOverlap, startsAnew } from './start_times.ts';
 
 const firstRow = new HistogramRow();
@@ -40,7 +35,9 @@ export function histogramChange(
       return builder.compact(CounterResetHint.Gauge);
   }
   const change = reconciledChange(window, starts, isCounter, notes);
-  return change && builder.load(change);
+  if (change === undefined) return undefined;
+  builder.copy(change);
+  return builder.compact(CounterResetHint.Gauge);
 }
 
 function restartsAt(
@@ -75,8 +72,8 @@ function alignedIncrease(
   }
   if (hasGauge) notes.notCounter();
   noteOverlap(starts, window.timestamps, from, to, notes);
-  if (countsFirst) builder.combine(last, first, -1, layout);
-  else builder.combine(last, nothing, 1, layout);
+  if (countsFirst) builder.combineIn(layout, last, first, -1);
+  else builder.combineIn(layout, last, nothing, 1);
   for (let i = firstBreak; i < to; i = window.nextBreak(i, starts))
     if (i > from + 1 && restartsAt(window, starts, i)) builder.add(column.row(i - 1, otherRow), 1);
   return true;
@@ -88,25 +85,25 @@ export function reconciledChange(
   starts: Float64Array | undefined,
   isCounter: boolean,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
+): HistogramRow | undefined {
   const { from, to } = window;
   const first = baseline(window, starts, isCounter);
   const last = window.at(to - 1);
   if (isCounter && mixesSchemas(window, first, last)) return void notes.mixedSchemas();
-  if (last.usesCustomBuckets !== first.usesCustomBuckets) {
-    if (isCounter && (isGauge(window.at(from)) || isGauge(last))) notes.notCounter();
+  if (last.layout.usesCustomBuckets !== first.layout.usesCustomBuckets) {
+    if (isCounter && (window.at(from).isGauge || last.isGauge)) notes.notCounter();
     return void notes.mixedSchemas();
   }
   if (isCounter) noteGauges(window, notes);
-  let change = combined(atLowest(window, first, last, isCounter).sub(first), 'subtraction', notes);
+  let change = combined(atLowest(window, first, last, isCounter), first, -1, notes);
   if (isCounter) {
     noteOverlap(starts, window.timestamps, from, to, notes);
     for (let i = from + 1; i < to; i++) {
       if (restartsAt(window, starts, i))
-        change = combined(change.add(i === from + 1 ? first : window.at(i - 1)), 'addition', notes);
+        change = combined(change, i === from + 1 ? first : window.at(i - 1), 1, notes);
     }
-  } else if (!isGauge(window.at(from)) || !isGauge(last)) notes.notGauge();
-  return change.withHint(CounterResetHint.Gauge).compact();
+  } else if (!window.at(from).isGauge || !last.isGauge) notes.notGauge();
+  return change;
 }
 
 /** The first histogram, or nothing at all when the second counts anew: then the first's buckets don't matter. */
@@ -114,19 +111,20 @@ function baseline(
   window: HistogramWindow,
   starts: Float64Array | undefined,
   isCounter: boolean,
-): FloatHistogram {
+): HistogramRow {
   const { from } = window;
   if (!isCounter) return window.at(from);
   if (!restartsAt(window, starts, from + 1)) return window.at(from);
-  const { schema, customValues } = window.at(from + 1);
-  return new FloatHistogram({ schema, customValues });
+  const { schema, customValues } = window.at(from + 1).layout;
+  return new RowBuilder().begin(BucketLayout.ofKeys({ schema, zeroThreshold: 0, customValues }, []), 0);
 }
 
 /** Of the histograms between the ends; the ends themselves are looked at by the caller. */
-function mixesSchemas(window: HistogramWindow, first: FloatHistogram, last: FloatHistogram): boolean {
-  if (last.usesCustomBuckets !== first.usesCustomBuckets) return false;
+function mixesSchemas(window: HistogramWindow, first: HistogramRow, last: HistogramRow): boolean {
+  if (last.layout.usesCustomBuckets !== first.layout.usesCustomBuckets) return false;
   for (let i = window.from + 1; i < window.to - 1; i++) {
-    if (window.column.row(i, otherRow).layout.usesCustomBuckets !== first.usesCustomBuckets) return true;
+    if (window.column.row(i, otherRow).layout.usesCustomBuckets !== first.layout.usesCustomBuckets)
+      return true;
   }
   return false;
 }
@@ -137,33 +135,19 @@ function mixesSchemas(window: HistogramWindow, first: FloatHistogram, last: Floa
  */
 function atLowest(
   window: HistogramWindow,
-  first: FloatHistogram,
-  last: FloatHistogram,
+  first: HistogramRow,
+  last: HistogramRow,
   isCounter: boolean,
-): FloatHistogram {
-  if (last.usesCustomBuckets) return last;
-  let schema = Math.min(first.schema, last.schema);
+): HistogramRow {
+  if (last.layout.usesCustomBuckets) return last;
+  let schema = Math.min(first.layout.schema, last.layout.schema);
   for (let i = window.from + 1; isCounter && i < window.to - 1; i++) {
     schema = Math.min(schema, window.column.row(i, otherRow).layout.schema);
   }
-  return schema < last.schema ? last.reduceResolution(schema) : last;
+  return new RowBuilder().combineIn(last.layout.atSchema(schema), last, nothing, 1);
 }
 
 function noteGauges(window: HistogramWindow, notes: SeriesNotes): void {
   for (let i = window.from; i < window.to; i++)
     if (window.column.row(i, otherRow).isGauge) notes.notCounter();
-}
-
-export function isGauge(histogram: FloatHistogram): boolean {
-  return histogram.counterResetHint === CounterResetHint.Gauge;
-}
-
-/** The sum or difference; that hints contradict each other is meant, since resets are seen to. */
-export function combined(
-  { histogram, boundsReconciled }: ReturnType<FloatHistogram['add']>,
-  operation: HistogramOperation,
-  notes: SeriesNotes,
-): FloatHistogram {
-  if (boundsReconciled) notes.reconciledBounds(operation);
-  return histogram;
 }

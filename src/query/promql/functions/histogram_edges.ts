@@ -2,20 +2,19 @@
  * rate, increase and delta of histograms in anchored and smoothed windows: as extended.ts has it for floats, the
  * difference of the window's edges, resets strictly inside added back.
  */
-import { CounterResetHint, type FloatHistogram } from '../../../lib/model/index.ts';
+import type { HistogramRow } from '../../../lib/model/index.ts';
 import { firstEdge, lastEdge } from '../eval/extended.ts';
-import { interpolateHistograms } from '../eval/histogram_interpolation.ts';
+import { combined, interpolateHistograms } from '../eval/histogram_interpolation.ts';
 import type { HistogramWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import type { Extension } from '../eval/windows.ts';
-import { combined, isGauge } from './histogram_change.ts';
 
 interface Edges {
   /** Indexes of the first and the last histogram that count. */
   readonly first: number;
   readonly last: number;
-  readonly left: FloatHistogram;
-  readonly right: FloatHistogram;
+  readonly left: HistogramRow;
+  readonly right: HistogramRow;
 }
 
 /** Undefined when nothing is inside, or, with a note, when kinds of buckets are mixed. The window must not be empty. */
@@ -24,17 +23,17 @@ export function histogramEdgeDifference(
   extension: Extension,
   isCounter: boolean,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
+): HistogramRow | undefined {
   const edges = edgesOf(window, extension, isCounter, notes);
   if (edges === undefined) return undefined;
   const { left, right } = edges;
-  if (!isCounter && (!isGauge(left) || !isGauge(right))) notes.notGauge();
-  let result = combined(right.sub(left), 'subtraction', notes);
+  if (!isCounter && (!left.isGauge || !right.isGauge)) notes.notGauge();
+  let result = combined(right, left, -1, notes);
   if (isCounter) {
     const correction = resetCorrection(window, edges, extension, notes);
-    if (correction !== undefined) result = combined(result.add(correction), 'addition', notes);
+    if (correction !== undefined) result = combined(result, correction, 1, notes);
   }
-  return result.withHint(CounterResetHint.Gauge).compact();
+  return result;
 }
 
 function edgesOf(
@@ -50,7 +49,7 @@ function edgesOf(
   if ((timestamps[last] as number) <= startMs) return undefined;
   if (smoothed && (timestamps[first] as number) > endMs) return undefined;
   if (!isUsable(window, first, last, isCounter, notes)) return undefined;
-  const between = (index: number, atMs: number): FloatHistogram =>
+  const between = (index: number, atMs: number): HistogramRow =>
     interpolateHistograms(
       { histogram: window.at(index), atMs: timestamps[index] as number },
       { histogram: window.at(index + 1), atMs: timestamps[index + 1] as number },
@@ -75,14 +74,14 @@ function isUsable(
   isCounter: boolean,
   notes: SeriesNotes,
 ): boolean {
-  const custom = window.at(first).usesCustomBuckets;
+  const custom = window.at(first).layout.usesCustomBuckets;
   for (let i = first; i <= last; i++) {
     const histogram = window.at(i);
-    if (histogram.usesCustomBuckets !== custom) {
+    if (histogram.layout.usesCustomBuckets !== custom) {
       notes.mixedSchemas();
       return false;
     }
-    if (isCounter && isGauge(histogram)) notes.notCounter();
+    if (isCounter && histogram.isGauge) notes.notCounter();
   }
   return true;
 }
@@ -93,7 +92,7 @@ function resetCorrection(
   { first, last, left, right }: Edges,
   extension: Extension,
   notes: SeriesNotes,
-): FloatHistogram | undefined {
+): HistogramRow | undefined {
   let at = first + 1;
   let previous = left;
   const interpolated = extension === 'smoothed' && (window.timestamps[first] as number) < window.startMs;
@@ -104,10 +103,9 @@ function resetCorrection(
   }
   // The last histogram is, or is behind, the right edge, which is looked at by itself.
   if (at > last) return undefined;
-  let correction: FloatHistogram | undefined;
-  const addBack = (histogram: FloatHistogram): void => {
-    correction =
-      correction === undefined ? histogram : combined(correction.add(histogram), 'addition', notes);
+  let correction: HistogramRow | undefined;
+  const addBack = (histogram: HistogramRow): void => {
+    correction = correction === undefined ? histogram : combined(correction, histogram, 1, notes);
   };
   for (; at < last; at++) {
     if (window.at(at).detectReset(previous)) addBack(previous);

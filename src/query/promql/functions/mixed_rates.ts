@@ -3,6 +3,7 @@
  * hide and since when the first sample counts.
  */
 import { CounterResetHint, HistogramRow, RowBuilder } from '../../../lib/model/index.ts';
+import { combined } from '../eval/histogram_interpolation.ts';
 import type { HistogramWindow, MixedKernel, MixedWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import type { Window } from '../eval/windows.ts';
@@ -13,7 +14,7 @@ import {
   extrapolationFromStart,
   ofLastTwo,
 } from './extrapolation.ts';
-import { combined, histogramChange } from './histogram_change.ts';
+import { histogramChange } from './histogram_change.ts';
 import { histogramEdgeDifference } from './histogram_edges.ts';
 import { noteOverlap, startsAnew } from './start_times.ts';
 
@@ -70,7 +71,8 @@ function histogramRate(
   if (extension !== undefined) {
     const difference = histogramEdgeDifference(window, extension, isCounter, notes);
     if (difference === undefined) return undefined;
-    builder.load(difference);
+    builder.copy(difference);
+    builder.compact(CounterResetHint.Gauge);
     return isRate ? builder.divide((window.endMs - window.startMs) / 1000) : builder.row;
   }
   const starts = isCounter ? histogramStarts : undefined;
@@ -94,7 +96,7 @@ function histogramRate(
 
 function withFirst(change: HistogramRow, first: HistogramRow, notes: SeriesNotes): HistogramRow | undefined {
   if (change.layout.usesCustomBuckets !== first.layout.usesCustomBuckets) return void notes.mixedSchemas();
-  return builder.load(combined(change.toHistogram().add(first.toHistogram()), 'addition', notes));
+  return builder.copy(combined(change, first, 1, notes));
 }
 
 /** When the first sample started to count, if that is known and inside the window. */
@@ -144,7 +146,7 @@ function lastTwoHistograms(
   else if (last.layout.alignsWith(previous.layout)) builder.combine(last, previous, -1);
   else if (last.layout.usesCustomBuckets !== previous.layout.usesCustomBuckets)
     return void notes.mixedSchemas();
-  else builder.load(combined(last.toHistogram().sub(previous.toHistogram()), 'subtraction', notes));
+  else builder.copy(combined(last, previous, -1, notes));
   const change = builder.compact(CounterResetHint.Gauge);
   return isRate
     ? builder.divide(((timestamps[at] as number) - (timestamps[at - 1] as number)) / 1000)

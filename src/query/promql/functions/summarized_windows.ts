@@ -4,9 +4,10 @@
  */
 import type { Steps } from '../../../lib/base/index.ts';
 import {
-  type FloatHistogram,
   followsPrevious,
   HistogramColumn,
+  type HistogramRow,
+  histogramAt,
   lowerBound,
   Summary,
   seriesWithin,
@@ -60,7 +61,7 @@ export interface Results {
   histograms?: HistogramColumn;
 }
 
-type Result = number | FloatHistogram | undefined;
+type Result = number | HistogramRow | undefined;
 
 /** As in the extrapolation of raw samples. */
 const extrapolationReach = 1.1;
@@ -118,7 +119,9 @@ export class SummarizedWindows {
       if (summary >= this.#end) continue;
       for (let i = 0; i < args.length; i++) this.#args[i] = args[i]?.[step] as number;
       const ofPoints =
-        results.present[step] === 1 ? (results.histograms?.at(step) ?? results.values[step]) : undefined;
+        results.present[step] === 1
+          ? (histogramAt(results.histograms, step) ?? results.values[step])
+          : undefined;
       const result = this.#result(ofPoints, summary);
       results.present[step] = result === undefined ? 0 : 1;
       results.values[step] = typeof result === 'number' ? result : 0;
@@ -203,7 +206,7 @@ export class SummarizedWindows {
     const isPlain = points.histograms?.isEmpty !== false && (points.startTimes === undefined || hidesResets);
     if (isPlain) return floats(window, this.#args) ? window.result : undefined;
     const result = mixed.kernel(wholeWindow(points, window), this.#args, mixed.notes);
-    return typeof result === 'object' ? result.toHistogram() : result;
+    return typeof result === 'object' ? result.owned() : result;
   }
 
   /** The samples of a point that count for the range: of an interval that it only touches, the share that it covers. */
@@ -270,5 +273,5 @@ export class SummarizedWindows {
 }
 
 function scaled(result: Result, factor: number): Result {
-  return typeof result === 'number' ? result * factor : result?.scale(factor);
+  return typeof result === 'number' ? result * factor : result?.times(factor);
 }

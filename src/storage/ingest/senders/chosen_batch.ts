@@ -1,10 +1,9 @@
 /** Collects the samples that are stored of one batch from redundant senders. */
 import {
   type BatchExemplar,
-  type FloatHistogram,
+  HistogramPacker,
   type Labels,
   NumberedLabelSets,
-  PackedHistograms,
   setStaleNaN,
   type WriteBatch,
 } from '../../../lib/model/index.ts';
@@ -28,14 +27,19 @@ export class ChosenBatch {
   readonly #staleAt: number[] = [];
   readonly #exemplars: BatchExemplar[] = [];
   /** By sample; few have them. */
-  readonly #extras = new Map<number, Pick<Sample, 'histogram' | 'startMs'>>();
+  readonly #startTimes = new Map<number, number>();
+  #histograms: HistogramPacker | undefined;
   /** Per sample: its position in the received batch, or -1 if it came with an earlier one. */
   readonly sources: number[] = [];
 
   add(series: StoredSeries, origin: number, sample: Sample, source: number): void {
     const { histogram, startMs } = sample;
     if (sample.isStale && histogram === null) this.#staleAt.push(this.#refs.length);
-    if (histogram !== null || startMs !== 0) this.#extras.set(this.#refs.length, { histogram, startMs });
+    if (startMs !== 0) this.#startTimes.set(this.#refs.length, startMs);
+    if (histogram !== null) {
+      this.#histograms ??= new HistogramPacker();
+      this.#histograms.add(this.#refs.length, histogram);
+    }
     this.#refs.push(this.#placeOf(series, origin));
     this.#times.push(sample.timeMs);
     this.#values.push(sample.value);
@@ -56,7 +60,8 @@ export class ChosenBatch {
       refs: new Uint32Array(this.#refs),
       timestamps: new Float64Array(this.#times),
       values,
-      ...(this.#extras.size > 0 && this.#extraColumns()),
+      ...(this.#histograms && { histograms: this.#histograms.finish(values.length) }),
+      ...(this.#startTimes.size > 0 && { startTimes: values.map((_, at) => this.#startTimes.get(at) ?? 0) }),
       ...(this.#exemplars.length > 0 && { exemplars: this.#exemplars }),
     };
   }
@@ -66,17 +71,6 @@ export class ChosenBatch {
     this.#series.forEach((series, place) => {
       series.storeRef = storeRefs?.[place] ?? -1;
     });
-  }
-
-  #extraColumns(): Pick<WriteBatch, 'histograms' | 'startTimes'> {
-    const histograms: (FloatHistogram | null)[] = this.#refs.map(
-      (_, at) => this.#extras.get(at)?.histogram ?? null,
-    );
-    const startTimes = new Float64Array(this.#refs.map((_, at) => this.#extras.get(at)?.startMs ?? 0));
-    return {
-      ...(histograms.some((one) => one !== null) && { histograms: PackedHistograms.of(histograms) }),
-      ...(startTimes.some((one) => one !== 0) && { startTimes }),
-    };
   }
 
   #placeOf(series: StoredSeries, origin: number): number {

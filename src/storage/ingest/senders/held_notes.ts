@@ -6,14 +6,18 @@ import {
   type BatchMetadata,
   decodeWriteBatch,
   encodeWriteBatch,
+  histogramAt,
   Labels,
   notePrefix,
+  RowBuilder,
   senderLabel,
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../../lib/model/index.ts';
 import { compressSamples, decompressSamples, notesOf } from '../../shards/index.ts';
 import type { ShardReader } from '../../tsdb/index.ts';
+
+const decoded = new RowBuilder();
 
 const prefix = `${notePrefix}held/`;
 
@@ -66,7 +70,7 @@ export class HeldNote<Series extends { readonly labels: Labels }> {
     const builder = new WriteBatchBuilder();
     for (const [at, source] of this.#sources.splice(0).entries()) {
       const [{ labels }, timeMs] = [this.series[at] as Series, this.times[at] as number];
-      const histogram = histograms?.at(source);
+      const histogram = histogramAt(histograms, source, decoded);
       if (histogram) builder.addHistogram(labels, timeMs, histogram, startTimes?.[source]);
       else builder.addFrom(labels, timeMs, values, source, startTimes?.[source]);
     }

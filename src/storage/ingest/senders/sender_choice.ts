@@ -5,7 +5,7 @@
 import { assert } from '../../../lib/base/index.ts';
 import { isStartZero } from '../../../lib/model/index.ts';
 import { gapIntervals, isCovered, silenceMsMax, skewMsMax } from './coverage.ts';
-import { levelOf, newSample, type Sample } from './sample.ts';
+import { copySample, levelOf, newSample, type Sample } from './sample.ts';
 
 /**
  * `next` follows the newest stored sample. A `late` one must be compared with the stored ones, by `judgeLate`. A `copy` is
@@ -58,12 +58,7 @@ class Feed {
     if (this.pendingCount === pendingMax) this.dropPending(1);
     // Unlike `push`, this reserves no spare room, which most of the many series never need.
     if (this.pendingCount === this.pending.length) this.pending = this.pending.concat(newSample());
-    const held = this.pending[this.pendingCount++] as Sample;
-    held.timeMs = sample.timeMs;
-    held.value = sample.value;
-    held.isStale = sample.isStale;
-    held.histogram = sample.histogram;
-    held.startMs = sample.startMs;
+    copySample(sample, this.pending[this.pendingCount++]);
   }
 
   /** As `hold`, for a sample that may be held already, or be older than one that is. */

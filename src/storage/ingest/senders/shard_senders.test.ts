@@ -32,7 +32,7 @@ function shard() {
     if (state.fails) throw new Error('the disk is full');
     for (const [at, ref] of refs.entries())
       stored.push(
-        `${series.at(ref)} ${(timestamps[at] ?? 0) / 1000}${histograms?.at(at) ? ' histogram' : ''}`,
+        `${series.at(ref)} ${(timestamps[at] ?? 0) / 1000}${histograms?.has(at) ? ` count ${histograms.at(at)?.count}` : ''}`,
       );
     return emptyOutcome();
   };
@@ -59,11 +59,11 @@ test('sites with the same targets and sender names are kept apart, and series wi
   const histogram = '{cluster="us", kind="histogram"}';
   assert.deepEqual(stored, [
     '{cluster="eu"} 0',
-    `${histogram} 0 histogram`,
+    `${histogram} 0 count 0`,
     '{plain="1"} 5',
     '{cluster="eu"} 15',
-    `${histogram} 5 histogram`,
-    `${histogram} 20 histogram`,
+    `${histogram} 5 count 5`,
+    `${histogram} 20 count 20`,
   ]);
   const inUse = senders.uses().filter(({ seriesInUse }) => seriesInUse > 0);
   assert.deepEqual(

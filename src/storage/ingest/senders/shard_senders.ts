@@ -7,6 +7,7 @@ import {
   type LabelSets,
   type Labels,
   matchesAll,
+  RowBuilder,
   type SeriesColumns,
   senderLabel,
   type WriteBatch,
@@ -24,9 +25,11 @@ import type { SeriesRange } from '../stored_samples.ts';
 import { ChosenBatch, type StoredSeries } from './chosen_batch.ts';
 import { HeldNote, resentMark } from './held_notes.ts';
 import { isInRanges, ReleasedSamples } from './released_samples.ts';
-import { newSample, readSample, type Sample, samplesOf } from './sample.ts';
+import { copySample, newSample, readSample, type Sample, samplesOf } from './sample.ts';
 import { SenderChoice, type Store, type TargetChoice } from './sender_choice.ts';
 import type { SenderUse } from './sender_uses.ts';
+
+const decoded = new RowBuilder();
 
 /** How far before a series' first received sample a new owner looks for stored ones. */
 const resumeMs = 10 * 60_000;
@@ -352,7 +355,7 @@ export class ShardSenders {
       if (kind === 'copy') return;
       if (wasHeld) released.add(ref, chosen.timeMs);
       if (kind === 'late' || (wasHeld && chosen.timeMs < nowMs - inOrderAgeMsMax))
-        late.push({ sender, sample: { ...chosen }, ref, source });
+        late.push({ sender, sample: copySample(chosen), ref, source });
       else next.add(slot.stored, ref, chosen, source);
     };
     const notes = new Map<string, HeldNote<Series>>();
@@ -361,7 +364,7 @@ export class ShardSenders {
     for (; at < batch.refs.length; at++) {
       ref = batch.refs[at] as number;
       slot = slots[ref] as Slot;
-      readSample(batch, at, sample);
+      readSample(batch, at, sample, decoded);
       const { series, sender } = slot;
       if (missed !== undefined && isInRanges(missed, storedLabels(batch)(ref), sample.timeMs)) continue;
       earlier.add(series?.written);

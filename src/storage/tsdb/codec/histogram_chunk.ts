@@ -7,11 +7,11 @@ import { ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/
 import {
   BucketLayout,
   CounterResetHint,
-  type FloatHistogram,
   HistogramCell,
   HistogramColumn,
   HistogramFlag,
   type HistogramMatrix,
+  HistogramRow,
   readLayout,
   type Span,
   sampleFlags,
@@ -311,11 +311,11 @@ function spread(
   for (; i < end; i++, at += width) rows[at] = column[i] as number;
 }
 
-function lazySamples(bytes: Uint8Array): (position: number) => FloatHistogram {
+function lazySamples(bytes: Uint8Array): (position: number) => HistogramRow {
   return (position) => {
     const column = new HistogramColumn(1);
     decodeHistogramChunk(bytes, { column, index: 0, from: position, to: position + 1 });
-    return column.at(0) as FloatHistogram;
+    return column.row(0, new HistogramRow());
   };
 }
 

@@ -14,6 +14,7 @@ import {
   type SeriesColumns,
   SymbolTable,
 } from '../../../lib/model/index.ts';
+import { areEqual } from '../../../lib/model/testing/histogram_objects.ts';
 import { FoundLabels } from '../label_query.ts';
 import { labelSetsOf } from '../testing/labels_of.ts';
 import type { HeadCut } from './head_cut.ts';
@@ -396,7 +397,9 @@ function toRow({ labels, timestamps, values, histograms: found, startTimes }: Se
   const samples = Array.from(timestamps, (t, k) => {
     const histogram = found?.at(k);
     const text =
-      histogram == null ? words[k]?.toString(16) : `h${histograms.findIndex((one) => one.equals(histogram))}`;
+      histogram == null
+        ? words[k]?.toString(16)
+        : `h${histograms.findIndex((one) => areEqual(one, histogram))}`;
     return `${t} ${text} ${startTimes?.[k] ?? 0}`;
   });
   return [labels.toString(), samples];

@@ -3,7 +3,7 @@
  * only some have: histograms, changes of epoch, start times, out-of-order samples. A bit in the series' page says
  * which, so that a plain series costs one look.
  */
-import { type FloatHistogram, lowerBound, PackedHistograms } from '../../../lib/model/index.ts';
+import { type HistogramRow, histogramAt, lowerBound, PackedHistograms } from '../../../lib/model/index.ts';
 import type { HistogramRead } from '../codec/histogram_chunk.ts';
 import { HistogramSamples } from './histogram_samples.ts';
 import { OutOfOrderSamples } from './out_of_order_samples.ts';
@@ -208,14 +208,14 @@ export class HeadSamples {
     this.#mark(slot, SeriesExtra.histograms);
   }
 
-  /** Keeps an out-of-order sample, or one that takes the place of another of a lower epoch. */
+  /** Keeps an out-of-order sample, or one that takes the place of another of a lower epoch. The row is kept. */
   addOutOfOrder(
     slot: number,
     timeMs: number,
     epoch: number,
     words: Uint32Array,
     at: number,
-    histogram: FloatHistogram | null,
+    histogram: HistogramRow | null,
   ): void {
     const page = this.#series.page(slot);
     const shard = page.shard[slot & pageMask] as number;
@@ -269,7 +269,7 @@ export class HeadSamples {
         epochs[k] as number,
         words,
         k * 2,
-        histograms?.at(k) ?? null,
+        histogramAt(histograms, k),
       );
     if (aside === count) return count;
     if (aside > 0) column.keep((k) => k >= aside);

@@ -11,15 +11,17 @@
  * The store judges a sample against its series and the floor. What else is too old or too new is the caller's rule.
  */
 import { assert } from '../../../lib/base/index.ts';
-import type {
-  FloatHistogram,
-  Labels,
-  Lookups,
-  Matcher,
-  PackedHistograms,
-  PartMemory,
-  SeriesColumns,
-  SymbolTable,
+import {
+  type HistogramRow,
+  histogramAt,
+  type Labels,
+  type Lookups,
+  type Matcher,
+  type PackedHistograms,
+  type PartMemory,
+  RowBuilder,
+  type SeriesColumns,
+  type SymbolTable,
 } from '../../../lib/model/index.ts';
 import type { FlushSeries } from '../block/format/block_writer.ts';
 import type { Cardinality } from '../cardinality.ts';
@@ -42,6 +44,8 @@ import { SampleColumn, type SampleView } from './sample_column.ts';
 import { pageMask, SeriesExtra, type SeriesPage, tailSamples } from './series_page.ts';
 import { Cell, cellBits } from './shard_table.ts';
 import { Verdict } from './verdict.ts';
+
+const decoded = new RowBuilder();
 
 export interface HeadOptions {
   /** Shared by whatever else the worker interns; its limits bound labels in bytes. */
@@ -73,7 +77,7 @@ export interface HeadRow {
 export interface HeadSample {
   readonly timeMs: number;
   readonly value: number;
-  readonly histogram: FloatHistogram | null;
+  readonly histogram: HistogramRow | null;
 }
 
 /** Bytes by what they hold. */
@@ -308,42 +312,26 @@ export class HeadStore {
     const { count, values, histograms } = this.#standing;
     return count === 0
       ? undefined
-      : { timeMs, value: values[0] as number, histogram: histograms?.at(0) ?? null };
+      : { timeMs, value: values[0] as number, histogram: histogramAt(histograms, 0) };
   }
 
-  /** Whether what is read of the series at that time is this sample; `values` are not looked at where there is a histogram. */
+  /**
+   * Whether a read of the series at that time returns sample `index` of the columns. A series' ascending samples share one
+   * read, so `endAppends` has to follow.
+   */
   holds(
     ref: number,
     timeMs: number,
     values: Float64Array,
     index: number,
-    histogram: FloatHistogram | null,
-  ): boolean {
-    const slot = this.#index.series.slotOf(ref);
-    if (slot < 0) return false;
-    if (values !== this.#values) this.#lookAt(values);
-    const standing = this.#standing;
-    this.#samples.standing(slot, timeMs, standing);
-    const words = histogram === null ? this.#words : zeroWords;
-    return standing.count > 0 && standing.equals(0, words, histogram === null ? index * 2 : 0, histogram);
-  }
-
-  /** As `holds`, but a series' ascending samples share one read. `endAppends` has to follow. */
-  holdsResent(
-    ref: number,
-    timeMs: number,
-    values: Float64Array,
-    index: number,
-    histogram: FloatHistogram | null,
+    histograms?: PackedHistograms,
   ): boolean {
     const slot = this.#index.series.slotOf(ref);
     if (slot < 0) return false;
     if (values !== this.#values) this.#lookAt(values);
     const newestMs = this.#index.series.page(slot).newestMs(slot & pageMask);
     this.#outOfOrder.seek(slot, timeMs, Math.max(timeMs, newestMs));
-    return histogram === null
-      ? this.#outOfOrder.has(this.#words, index * 2, null)
-      : this.#outOfOrder.has(zeroWords, 0, histogram);
+    return this.#outOfOrder.has(this.#words, index * 2, histogramAt(histograms, index, decoded));
   }
 
   hasSampleUpTo(ref: number, timeMs: number): boolean {
@@ -551,7 +539,7 @@ export class HeadStore {
     words: Uint32Array,
     wordsAt: number,
     histograms?: PackedHistograms,
-    histogramAt = 0,
+    index = 0,
   ): Verdict {
     const timeMs = times[timeAt] as number;
     const { series, table } = this.#index;
@@ -581,13 +569,13 @@ export class HeadStore {
           timeMs,
           words,
           wordsAt,
-          histograms?.at(histogramAt) ?? null,
+          histogramAt(histograms, index, decoded),
         );
     }
     if (!isHot) table.enter(shard, timeMs, epoch);
     if (page.epoch[i] !== epoch) this.#samples.changeEpoch(slot, timeMs, epoch);
     this.#samples.chunks.push(page, i, times, timeAt, words, wordsAt);
-    if (histograms !== undefined) this.#samples.addHistogram(slot, timeMs, histograms, histogramAt);
+    if (histograms !== undefined) this.#samples.addHistogram(slot, timeMs, histograms, index);
     cells[at + Cell.samples] = (cells[at + Cell.samples] as number) + 1;
     if (timeMs > (cells[at + Cell.newestMs] as number)) cells[at + Cell.newestMs] = timeMs;
     if (timeMs < (cells[at + Cell.oldestMs] as number)) cells[at + Cell.oldestMs] = timeMs;
@@ -602,7 +590,7 @@ export class HeadStore {
     timeMs: number,
     words: Uint32Array,
     wordsAt: number,
-    histogram: FloatHistogram | null,
+    histogram: HistogramRow | null,
   ): Verdict {
     const plain = SeriesExtra.outOfOrder | SeriesExtra.histograms;
     let same: boolean;
@@ -625,7 +613,7 @@ export class HeadStore {
     wordsAt: number,
     epoch: number,
     histograms?: PackedHistograms,
-    histogramAt = 0,
+    index = 0,
   ): Verdict {
     const { series, table } = this.#index;
     const slot = series.slotOf(ref);
@@ -637,11 +625,11 @@ export class HeadStore {
       const own = this.#epoch;
       this.#epoch = epoch;
       this.#time[0] = timeMs;
-      const verdict = this.#append(ref, this.#time, 0, words, wordsAt, histograms, histogramAt);
+      const verdict = this.#append(ref, this.#time, 0, words, wordsAt, histograms, index);
       this.#epoch = own;
       return verdict;
     }
     this.#outOfOrder.seek(slot, timeMs, closedMs);
-    return this.#outOfOrder.take(words, wordsAt, histograms?.at(histogramAt) ?? null, epoch);
+    return this.#outOfOrder.take(words, wordsAt, histogramAt(histograms, index, decoded), epoch);
   }
 }

@@ -2,7 +2,7 @@
  * Judges and keeps samples that are not newer than their series' newest. A backfill or a repair brings millions of them,
  * series by series and ascending: what stands at their times is then read once for all, and they are folded in among the others.
  */
-import type { FloatHistogram } from '../../../lib/model/index.ts';
+import type { HistogramRow } from '../../../lib/model/index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
 import { SampleColumn } from './sample_column.ts';
 import { Verdict } from './verdict.ts';
@@ -16,6 +16,7 @@ export class OutOfOrderIntake {
   readonly #outOfOrderMax: number;
   /** The series of the last sample; -1: none. */
   #slot = -1;
+  #hasTaken = false;
   #streak = 0;
   #firstMs = 0;
   #lastMs = 0;
@@ -63,26 +64,28 @@ export class OutOfOrderIntake {
   }
 
   /** Whether that sample is stored already. */
-  has(words: Uint32Array, at: number, histogram: FloatHistogram | null): boolean {
+  has(words: Uint32Array, at: number, histogram: HistogramRow | null): boolean {
     return this.#isThere && this.#ahead.equals(this.#place, words, at, histogram);
   }
 
   /** Takes that sample: the histogram, or the float in `words[at, at + 2)`. Where there is one at its time the epoch decides. */
-  take(words: Uint32Array, at: number, histogram: FloatHistogram | null, epoch: number): Verdict {
+  take(words: Uint32Array, at: number, histogram: HistogramRow | null, epoch: number): Verdict {
     const isThere = this.#isThere;
     const same = this.has(words, at, histogram);
     if (isThere && epoch <= (this.#ahead.epochs[this.#place] as number))
       return same ? Verdict.duplicate : Verdict.conflict;
     if (this.isBounded && this.isFull) return Verdict.limited;
     // One that says the same under a higher epoch is kept, too: what comes under an epoch in between must lose.
-    this.#samples.addOutOfOrder(this.#slot, this.#lastMs, epoch, words, at, histogram);
+    this.#samples.addOutOfOrder(this.#slot, this.#lastMs, epoch, words, at, histogram?.owned() ?? null);
+    this.#hasTaken = true;
     if (!isThere) return Verdict.ok;
     return same ? Verdict.raised : Verdict.replaced;
   }
 
   /** No more of the last series come for now. */
   end(): void {
-    if (this.#slot >= 0) this.#samples.foldOutOfOrder(this.#slot);
+    if (this.#hasTaken) this.#samples.foldOutOfOrder(this.#slot);
+    this.#hasTaken = false;
     this.#slot = -1;
   }
 }

@@ -3,7 +3,7 @@
  * beside the series, each with the epoch it was written under. For one time there may be several, of rising
  * epochs; the last stands. A sample of the series itself at that time has a lower epoch than all of them.
  */
-import { type FloatHistogram, lowerBound } from '../../../lib/model/index.ts';
+import { type HistogramRow, lowerBound } from '../../../lib/model/index.ts';
 import type { SampleColumn } from './sample_column.ts';
 
 export class OutOfOrderSamples {
@@ -11,7 +11,7 @@ export class OutOfOrderSamples {
   #epochs = new Float64Array(4);
   #words = new Uint32Array(8);
   /** One per sample once there was a histogram. */
-  #histograms: (FloatHistogram | null)[] | undefined;
+  #histograms: (HistogramRow | null)[] | undefined;
   #count = 0;
 
   get count(): number {
@@ -44,13 +44,13 @@ export class OutOfOrderSamples {
     for (let k = 0; k < this.#count; k++) visit(this.#times[k] as number, this.#epochs[k] as number);
   }
 
-  /** Adds a sample whose epoch is above that of those at its time. */
+  /** Adds a sample whose epoch is above that of those at its time. The row is kept. */
   insert(
     timeMs: number,
     epoch: number,
     words: Uint32Array,
     at: number,
-    histogram: FloatHistogram | null,
+    histogram: HistogramRow | null,
   ): void {
     if (this.#count === this.#times.length) this.#resize(this.#count * 2);
     const place = timeMs >= this.newestMs ? this.#count : this.countBefore(timeMs + 1);

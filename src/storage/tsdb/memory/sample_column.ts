@@ -1,5 +1,5 @@
 /** Times and values that a reader gathers, ascending in time; reused from series to series, growing to the longest. */
-import { type FloatHistogram, HistogramColumn } from '../../../lib/model/index.ts';
+import { HistogramColumn, HistogramRow } from '../../../lib/model/index.ts';
 
 /** The first `count` samples of columns that belong to the caller. */
 export interface SampleView {
@@ -7,6 +7,8 @@ export interface SampleView {
   readonly words: Uint32Array;
   readonly count: number;
 }
+
+const compared = new HistogramRow();
 
 export class SampleColumn {
   times: Float64Array<ArrayBuffer> = new Float64Array(512);
@@ -34,7 +36,7 @@ export class SampleColumn {
   }
 
   /** To be called after samples were pushed at `from`, with their histograms if they have any. */
-  extendHistograms(from: number, added: readonly (FloatHistogram | null)[] | undefined): void {
+  extendHistograms(from: number, added: readonly (HistogramRow | null)[] | undefined): void {
     if (this.histograms === undefined && added === undefined) return;
     const histograms = new HistogramColumn(this.count);
     histograms.copy(0, this.histograms, 0, from);
@@ -105,8 +107,8 @@ export class SampleColumn {
   }
 
   /** Whether the sample at `place` is the histogram, or the float in `words[at, at + 2)` if that is null. */
-  equals(place: number, words: Uint32Array, at: number, histogram: FloatHistogram | null): boolean {
-    const own = this.histograms?.at(place) ?? null;
+  equals(place: number, words: Uint32Array, at: number, histogram: HistogramRow | null): boolean {
+    const own = this.histograms?.has(place) ? this.histograms.row(place, compared) : null;
     if (own !== null || histogram !== null)
       return own !== null && histogram !== null && own.equals(histogram);
     return this.words[place * 2] === words[at] && this.words[place * 2 + 1] === words[at + 1];

@@ -3,11 +3,12 @@
  * alone, so replicas get the same whatever their blocks are. Points that are coarse enough already stay as they are.
  */
 import {
-  CounterResetHint,
   followsPrevious,
+  histogramAt,
   isStaleNaN,
   type Points,
   pickPoints,
+  RowBuilder,
   Summary,
   sliceSummaries,
   summarizedGapMsMax,
@@ -15,6 +16,9 @@ import {
   summaryFields,
 } from '../../../lib/model/index.ts';
 import { compactedBlockRangeMs } from '../block/limits.ts';
+
+const earlier = new RowBuilder();
+const later = new RowBuilder();
 
 /** Downsamples the points before `beforeMs`, which is the start of a day. */
 export function downsample(points: Points, resolutionMs: number, beforeMs: number): Points {
@@ -58,11 +62,11 @@ function continuesRun({ times, values, histograms, startTimes, summaries }: Poin
   if (summaries !== undefined && summaryAt(summaries, i, Summary.Count) > 0)
     return followsPrevious(times, summaries, i);
   if (timeMs - previousMs > summarizedGapMsMax || startTimes?.[i] !== startTimes?.[i - 1]) return false;
-  const histogram = histograms?.at(i) ?? null;
-  const previous = histograms?.at(i - 1) ?? null;
+  const histogram = histogramAt(histograms, i, later);
+  const previous = histogramAt(histograms, i - 1, earlier);
   if (histogram === null && previous === null) return !isStaleNaN(values, i) && !isStaleNaN(values, i - 1);
   if (histogram === null || previous === null || histogram.isStale || previous.isStale) return false;
-  return histogram.counterResetHint !== CounterResetHint.Gauge && !histogram.detectReset(previous);
+  return !histogram.isGauge && !histogram.detectReset(previous);
 }
 
 /** Writes the summary of the points from `first` to `last`, some of which may have summaries themselves. */

@@ -8,6 +8,7 @@ import {
   type HistogramColumn,
   type Span,
 } from '../../../lib/model/index.ts';
+import { isResetSince } from '../../../lib/model/testing/histogram_objects.ts';
 
 export type Samples = readonly (FloatHistogram | null)[];
 
@@ -96,7 +97,7 @@ export function assertSamples(
     for (const before of i % 16 === 0 ? [i - 1, i - 2] : [i - 1]) {
       const previous = expected[before];
       if (histogram?.isStale === false && previous?.isStale === false)
-        assert.equal(column?.isReset(i, before), histogram.detectReset(previous), `reset at sample ${i}`);
+        assert.equal(column?.isReset(i, before), isResetSince(histogram, previous), `reset at sample ${i}`);
     }
   }
 }

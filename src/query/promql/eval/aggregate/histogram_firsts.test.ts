@@ -3,6 +3,7 @@ import test from 'node:test';
 import fc from 'fast-check';
 import { systemClock } from '../../../../lib/base/index.ts';
 import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
+import { plus, rowOf } from '../../../../lib/model/testing/histogram_objects.ts';
 import { Engine } from '../../engine.ts';
 import { GivenStorage } from '../../testing/storage.ts';
 
@@ -37,9 +38,8 @@ function saidInOrder(list: readonly { readonly name: string; readonly sample: Sa
       isIncompatible = true;
       said.add(`exponential and custom buckets schemas for metric name "${name}"`);
     } else {
-      const sum = running.add(sample);
-      if (sum.boundsReconciled) said.add('mismatched custom buckets');
-      running = sum.histogram;
+      if (!rowOf(running).hasSameBounds(rowOf(sample))) said.add('mismatched custom buckets');
+      running = plus(running, sample);
     }
   }
   if (hasFloat && hasHistogram) said.add('mix of histograms and floats');

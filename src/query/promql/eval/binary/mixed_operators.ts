@@ -1,13 +1,7 @@
 /**
  * Binary operators on elements of which at least one is a native histogram, and the operators that only histograms have.
  */
-import {
-  CounterResetHint,
-  HistogramRow,
-  mergeHints,
-  RowBuilder,
-  sameBounds,
-} from '../../../../lib/model/index.ts';
+import { CounterResetHint, HistogramRow, mergeHints, RowBuilder } from '../../../../lib/model/index.ts';
 import type { BinaryOperator } from '../../../../lib/promql/index.ts';
 import type { StepSeries } from '../../types.ts';
 import type { Note } from '../pair_notes.ts';
@@ -103,11 +97,10 @@ function added(op: '+' | '-', left: HistogramRow, right: HistogramRow): Outcome 
   if (collision) {
     return failed({ severity: 'warning', text: `conflicting counter resets during histogram ${during}` });
   }
-  if (left.layout.alignsWith(right.layout)) builder.combine(left, right, op === '+' ? 1 : -1);
-  else builder.load(left.toHistogram()[op === '+' ? 'add' : 'sub'](right.toHistogram()).histogram);
+  builder.combine(left, right, op === '+' ? 1 : -1);
   // The result of a subtraction is not a counter.
   const sum = builder.compact(op === '+' ? hint : CounterResetHint.Gauge);
-  if (sameBounds(left.layout.customValues, right.layout.customValues)) return computed(sum);
+  if (left.hasSameBounds(right)) return computed(sum);
   return computed(sum, {
     severity: 'info',
     text: `mismatched custom buckets were reconciled during ${during}`,

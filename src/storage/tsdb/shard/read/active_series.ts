@@ -42,7 +42,8 @@ export async function visitActiveSeries(
     if (newest !== undefined) {
       const isStale =
         newest.histogram?.isStale ??
-        (Number.isNaN(newest.value) && head.holds(ref, newest.timeMs, marker, 0, null));
+        (Number.isNaN(newest.value) && head.holds(ref, newest.timeMs, marker, 0));
+      head.endAppends();
       if (!isStale || (includesUnconfirmed && isUnconfirmed(ref, newest.timeMs)))
         visit(head.labelsOf(ref) as Labels);
     }

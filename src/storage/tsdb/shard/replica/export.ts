@@ -1,7 +1,9 @@
 /** Exports a shard's head as write batches. Each holds one epoch, because the epoch decides conflicts at the receiver. */
 
-import { type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
+import { histogramAt, RowBuilder, type WriteBatch, WriteBatchBuilder } from '../../../../lib/model/index.ts';
 import type { HeadExport } from '../../memory/head_export.ts';
+
+const decoded = new RowBuilder();
 
 export interface ExportedBatch extends WriteBatch {
   /** To be given to `append` with `bypassOutOfOrder`. */
@@ -24,7 +26,7 @@ export class Batches {
       const builder = this.#builder(epoch);
       const timeMs = times[i] as number;
       const startMs = startTimes?.[i] ?? 0;
-      const histogram = histograms?.at(i) ?? null;
+      const histogram = histogramAt(histograms, i, decoded);
       if (histogram === null) builder.addFrom(labels, timeMs, values, i, startMs);
       else builder.addHistogram(labels, timeMs, histogram, startMs);
       if (builder.sampleCount >= this.#samplesMax) yield this.#finish(epoch, builder);

@@ -51,10 +51,7 @@ export function repeatedRecord(
     }
     if (id === 0) continue;
     // The dropped marker of an unknown series also counts as a duplicate, and a later sample may have created the series.
-    if (
-      isStaleAt(batch, i) &&
-      !head.holds(ref, timestamps[i] as number, values, i, batch.histograms?.at(i) ?? null)
-    )
+    if (isStaleAt(batch, i) && !head.holds(ref, timestamps[i] as number, values, i, batch.histograms))
       continue;
     ids[count] = id;
     times[count] = timestamps[i] as number;
@@ -63,6 +60,7 @@ export function repeatedRecord(
     if (batch.histograms !== undefined) picks.push(i);
     count++;
   }
+  head.endAppends();
   const histograms = batch.histograms?.pick(picks);
   return recordOf(payload, {
     ...noSamples,

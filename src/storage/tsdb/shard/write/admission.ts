@@ -407,8 +407,9 @@ export class Admission {
     let ref = refs[series] as number;
     if (ref < 0 || !this.#head.isOf(ref, shard))
       ref = this.#head.find(shard, batch.series.at(series) as Labels);
-    const histogram = batch.histograms?.at(i) ?? null;
-    return ref >= 0 && this.#head.holdsResent(ref, batch.timestamps[i] as number, batch.values, i, histogram);
+    return (
+      ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, batch.histograms)
+    );
   }
 
   /** Creates a series of the batch if need be. */

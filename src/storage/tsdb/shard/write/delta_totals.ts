@@ -5,7 +5,8 @@
  */
 import {
   deltaStartTime,
-  FloatHistogram,
+  HistogramFlag,
+  histogramAt,
   type Labels,
   lowerBound,
   PackedHistograms,
@@ -35,7 +36,7 @@ export function withTotals(
 ): WriteBatch {
   assertConsistent(batch);
   const values = batch.values.slice();
-  const histograms = batch.histograms?.toArray();
+  const histograms = batch.histograms && Array.from(batch.refs, (_, at) => histogramAt(batch.histograms, at));
   const startTimes = (batch.startTimes as Float64Array).slice();
   const places = deltaPlaces(batch);
   let series = -1;
@@ -85,7 +86,7 @@ function sampleAt({ timestamps, values, histograms }: SeriesColumns | WriteBatch
   return {
     timeMs: timestamps[at] as number,
     value: values[at] as number,
-    histogram: histograms?.at(at) ?? null,
+    histogram: histogramAt(histograms, at),
   };
 }
 
@@ -123,9 +124,9 @@ function plus(total: HeadSample | undefined, delta: HeadSample): HeadSample {
     return Number.isFinite(total.value)
       ? { timeMs: delta.timeMs, value: total.value + delta.value, histogram: null }
       : delta;
-  if (a === null || b === null || a.isStale || a.usesCustomBuckets !== b.usesCustomBuckets) return delta;
-  const { histogram, boundsReconciled } = a.add(b);
-  if (boundsReconciled) return delta;
-  const fields = { isInteger: a.isInteger && b.isInteger, counterResetHint: b.counterResetHint };
-  return { ...delta, histogram: new FloatHistogram({ ...histogram, ...fields }) };
+  if (a === null || b === null || a.isStale) return delta;
+  if (a.layout.usesCustomBuckets !== b.layout.usesCustomBuckets || !a.hasSameBounds(b)) return delta;
+  const histogram = a.plus(b);
+  histogram.flags = (a.flags & b.flags & HistogramFlag.Integer) | b.hint;
+  return { ...delta, histogram };
 }

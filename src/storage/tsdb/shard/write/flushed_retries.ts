@@ -1,5 +1,10 @@
 /** Recognizes the retry of a write whose samples have been flushed since. Admission sees only the head. */
-import type { Labels, SeriesColumns, WriteBatch } from '../../../../lib/model/index.ts';
+import {
+  histogramAt,
+  type Labels,
+  type SeriesColumns,
+  type WriteBatch,
+} from '../../../../lib/model/index.ts';
 import type { SeriesReads } from '../read/series_reads.ts';
 import { type AppendOutcome, SampleVerdict } from './verdicts.ts';
 
@@ -35,7 +40,7 @@ function holdsAll(stored: SeriesColumns, batch: WriteBatch, indexes: readonly nu
   return indexes.every((i) => {
     const at = places.get(batch.timestamps[i] as number);
     if (at === undefined) return false;
-    const [own, sent] = [stored.histograms?.at(at), batch.histograms?.at(i)];
+    const [own, sent] = [histogramAt(stored.histograms, at), histogramAt(batch.histograms, i)];
     return own && sent ? own.equals(sent) : !own && !sent && storedBits[at] === sentBits[i];
   });
 }
