@@ -97,7 +97,15 @@ export async function untilSettled(
     movements.length === 0 &&
     new Set(shards.map(({ owner }) => owner)).size === owners &&
     shards.every(({ inSync }) => inSync.length === copies);
-  while (!(await Promise.all(nodes.map(viewOf))).every((view) => view !== undefined && isSo(view))) {
+  // One node at a time, because each asks all the others.
+  const isSoEverywhere = async (): Promise<boolean> => {
+    for (const node of nodes) {
+      const view = await viewOf(node);
+      if (view === undefined || !isSo(view)) return false;
+    }
+    return true;
+  };
+  while (!(await isSoEverywhere())) {
     if (performance.now() > endMs)
       throw new Error(`the shards were not in place within ${settleDeadlineMs} ms`);
     await sleep(lookMs);

@@ -21,7 +21,10 @@ export interface DelayLimits {
   /** Keeps the class from starving. */
   readonly min: number;
   readonly max: number;
-  /** Work that takes longer is close to its deadline, and shrinks the window even below `min`. */
+  /**
+   * Work that takes longer is close to its deadline, and shrinks the window even below `min`. Such a window also starts
+   * at its smallest, because a new process is slow, and all nodes may get their first work at once.
+   */
   readonly lateMs?: number;
 }
 
@@ -36,7 +39,7 @@ export class DelayWindow implements Capacity {
 
   constructor(limits: DelayLimits) {
     this.#limits = limits;
-    this.size = limits.min;
+    this.size = limits.lateMs === undefined ? limits.min : limits.min * lateShareMin;
   }
 
   observe(cost: number, insideMs: number, isNeeded: boolean): void {
@@ -53,6 +56,6 @@ export class DelayWindow implements Capacity {
 
   /** The next burst may be of a more expensive kind. */
   rest(): void {
-    this.size = this.#limits.min;
+    this.size = Math.min(this.size, this.#limits.min);
   }
 }
