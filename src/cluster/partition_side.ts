@@ -9,7 +9,8 @@ import { isLiving, type Member } from './gossip/types.ts';
 import { probeNode } from './quorum_probe.ts';
 
 const deadlineMs = 2_000;
-const pauseMs = 1_000;
+/** Grows with the cluster: all members call the voters, which need their CPU for the election. */
+const pauseMs = (members: number): number => Math.max(1_000, 500 * (members - 3));
 
 interface Deps {
   readonly selfId: string;
@@ -68,7 +69,7 @@ export class PartitionSide {
         else this.#silent.delete(id);
         onChange();
       }
-      await delay(clock, pauseMs);
+      await delay(clock, pauseMs(members().filter((one) => isLiving(one.state)).length));
     }
     probing?.ids.delete(id);
     if (this.#probing === probing) this.#silent.delete(id);

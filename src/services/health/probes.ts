@@ -6,7 +6,8 @@ import { type Clock, type TimedWrites, WaitGauge } from '../../lib/base/index.ts
 const idleRoundsMax = 5;
 /** A notable wait has its link probed for this many further rounds. */
 const watchedRounds = { each: 4, max: 30 } as const;
-const probesPerRoundMax = 8;
+/** Under overload every link is slow, and probes only add to it. */
+const probesPerRoundMax = 4;
 /** A stream that carries this much in a round is busy with a move or a large result. */
 const busyStreamBytes = 512 << 10;
 

@@ -134,3 +134,12 @@ test('late work shrinks the window to a sixteenth of its minimum, until work is 
   };
   assert.deepEqual([1_000, 5_000, 1_000].map(settle), [160, 10, 160]);
 });
+
+test('such a window starts at a sixteenth, and a pause does not widen it', () => {
+  const window = new DelayWindow({ targetMs: 100, min: 160, max: 1_000, lateMs: 2_000 });
+  window.rest();
+  assert.equal(window.size, 10);
+  for (let i = 0; i < 20; i++) window.observe(100, 10, false);
+  window.rest();
+  assert.equal(window.size, 160);
+});
