@@ -100,14 +100,13 @@ export class ShardReads {
     const gap = this.#view.state.gaps?.find(
       (one) => isLoss(one) && hasShard(one, shard) && one.fromMs <= range.toMs && one.toMs >= range.fromMs,
     );
-    if (gap?.cause === 'unverified' && gap.nodes?.some((node) => this.#view.isLive(node)))
-      throw unavailable(`shard ${shard} is being verified`);
+    if (gap === undefined) return entry.epoch;
+    const what = `shard ${shard}: ${describeGap(gap)} (${gapTime(gap)})`;
+    const accept = `run "torchring cluster gaps --accept ${gapId(gap)}"`;
+    if (gap.cause === 'unverified' && gap.nodes?.length)
+      throw unavailable(`${what}. If that node will not return, ${accept}`);
     // Waiting does not help, so the client must not retry.
-    if (gap !== undefined)
-      throw badRequest(
-        `shard ${shard}: ${describeGap(gap)} (${gapTime(gap)}). Restore a backup, or run "torchring cluster gaps --accept ${gapId(gap)}"`,
-      );
-    return entry.epoch;
+    throw badRequest(`${what}. Restore a backup, or ${accept}`);
   }
 }
 

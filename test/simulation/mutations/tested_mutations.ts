@@ -22,6 +22,13 @@ export const testedMutations: readonly Mutation[] = [
       '',
       'more restarts',
     ],
+    [
+      'a backup gives up on a peer that is down',
+      'storage/transfer/shard_reads',
+      'gap.nodes?.length',
+      'false',
+      'a backup waits',
+    ],
     ['a verified replica is not preferred', 'storage/shards/table_view', 'sure ?? ', '', 'prefer'],
     ['the gaps of the Raft log are ignored', 'services/gaps/gap_keeper', '...logged, ', '', 'logins'],
     [

@@ -1,4 +1,5 @@
 /** A replica counts as complete only by evidence, and a warning is no wider than the doubt. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { KnownGap } from '../../../src/lib/model/index.ts';
@@ -6,6 +7,7 @@ import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { ledgerBatch } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
 import { RulesScene } from './rules_scene.ts';
+import { transferClient } from './workload/bulk.ts';
 
 const instances = Array.from({ length: 32 }, (_, i) => `i${i}`);
 const minuteMs = 60_000;
@@ -137,6 +139,22 @@ scenario(
   },
   { replaceAfterMs: 10_000, targets: 4 },
 );
+
+scenario('a backup waits for the peer that an older copy has to be compared with', async (scene) => {
+  const { cluster, node, peer, leader } = scene;
+  (await scene.snapshot())();
+  peer.kill();
+  await node.start();
+  await cluster.pause(15_000);
+  const [shard = assert.fail('no gap')] = scene.gaps[0]?.shards?.numbers ?? [];
+  cluster.world.clock.after(3_000, () => void peer.start());
+  const client = await transferClient(cluster, () => leader);
+  const counts = new Set<number>();
+  for (const range of await client.ranges(shard))
+    for await (const one of client.read({ shard, ...range, selectors: ['ledger'] }))
+      counts.add(one.timestamps.length);
+  assert.deepEqual([...counts], [2]);
+});
 
 for (const downMs of [0, 10_000])
   scenario(`the gap lasts if the peer returns with an empty disk after ${downMs} ms`, async (scene) => {

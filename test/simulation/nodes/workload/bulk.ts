@@ -8,6 +8,8 @@ import {
   type SeriesWriter,
   TransferClient,
 } from '../../../../src/storage/transfer/index.ts';
+import type { VirtualCluster } from '../cluster.ts';
+import type { VirtualNode } from '../node.ts';
 import type { Clients } from './clients.ts';
 import type { Sample } from './facts.ts';
 import { hourMs, metricName, minuteMs } from './features.ts';
@@ -24,6 +26,29 @@ export interface Backup {
 
 const stepMs = 10 * minuteMs;
 
+export function transferClient(
+  cluster: VirtualCluster,
+  nextNode: () => VirtualNode,
+  onFailure?: () => void,
+): Promise<TransferClient> {
+  const connection: NodeConnection = {
+    send: async ({ body = new Uint8Array() }) => {
+      try {
+        return { status: 200, body: await nextNode().transfer(body.slice()) };
+      } catch (error) {
+        onFailure?.();
+        // The operator repeats a backup until the nodes that a recovery gave up have returned.
+        const isFinal =
+          (error as { code?: string }).code === 'bad_data' && !errorText(error).includes('left the cluster');
+        const status = isFinal ? 400 : 503;
+        return { status, body: Buffer.from(errorText(error)) };
+      }
+    },
+    close: async () => undefined,
+  };
+  return TransferClient.open(new ClusterApi([connection], { clock: cluster.world.clock }));
+}
+
 export class Bulk {
   readonly #clients: Clients;
   #client: TransferClient | undefined;
@@ -35,24 +60,11 @@ export class Bulk {
 
   async #connect(): Promise<TransferClient> {
     const { cluster, world } = this.#clients;
-    const connection: NodeConnection = {
-      send: async ({ body = new Uint8Array() }) => {
-        const responsive = cluster.withData.filter(({ isPaused }) => !isPaused);
-        try {
-          return { status: 200, body: await world.oneOf(responsive).transfer(body.slice()) };
-        } catch (error) {
-          this.#failures++;
-          // The operator repeats a backup until the nodes that a recovery gave up have returned.
-          const isFinal =
-            (error as { code?: string }).code === 'bad_data' &&
-            !errorText(error).includes('left the cluster');
-          const status = isFinal ? 400 : 503;
-          return { status, body: Buffer.from(errorText(error)) };
-        }
-      },
-      close: async () => undefined,
-    };
-    this.#client ??= await TransferClient.open(new ClusterApi([connection], { clock: world.clock }));
+    this.#client ??= await transferClient(
+      cluster,
+      () => world.oneOf(cluster.withData.filter(({ isPaused }) => !isPaused)),
+      () => this.#failures++,
+    );
     return this.#client;
   }
 
