@@ -54,6 +54,9 @@ test('access control on a cluster', async (context) => {
     checkReload(nodes, members[0]),
   );
   await context.test('the audit log of any node has all changes', () => checkAudit(members));
+  await context.test('what a node cannot confirm without a quorum has a warning', () =>
+    checkWarnings(members),
+  );
 });
 
 async function checkRoles(node: TestNode): Promise<void> {
@@ -317,4 +320,22 @@ async function checkAudit([first, second]: [TestNode, TestNode]): Promise<void> 
     [first, second].flatMap((node) => node.logLines().filter((line) => line.includes('-token'))),
     [],
   );
+}
+
+async function checkWarnings([first, second]: [TestNode, TestNode]): Promise<void> {
+  const body = new URLSearchParams({ secret: tokenOf('root') });
+  const warned = async () => {
+    const login = await fetch(`${first.url}/api/v1/access/login`, { method: 'POST', body });
+    const headers = { cookie: login.headers.getSetCookie()[0]?.split(';')[0] ?? '' };
+    const responses = await Promise.all([
+      fetch(`${first.url}/api/v1/access/audit`, { headers: as('root') }),
+      fetch(`${first.url}/pushgateway/api/v1/metrics`, { headers: as('root') }),
+      fetch(`${first.url}/api/v1/access/logout`, { method: 'POST', headers }),
+    ]);
+    return responses.map((response) => (response.ok ? response.headers.has('warning') : response.status));
+  };
+  assert.deepEqual(await warned(), [false, false, false]);
+  await second.kill();
+  await first.waitFor('no quorum', async () => (await first.view()).frozen);
+  assert.deepEqual(await warned(), [true, true, true]);
 }

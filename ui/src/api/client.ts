@@ -71,6 +71,16 @@ export async function requestWithHeaders<T>(
   return { body: JSON.parse(text || 'null'), headers: response.headers };
 }
 
+export const warningOf = (headers: Headers): string | undefined =>
+  /"(.*)"/.exec(headers.get('warning') ?? '')?.[1];
+
+/** For routes that warn in a header. */
+export async function getList<T>(path: string, signal: AbortSignal): Promise<Envelope<T[]>> {
+  const { body, headers } = await requestWithHeaders<Envelope<T[]>>(path, { signal });
+  const warning = warningOf(headers);
+  return { ...body, ...(warning && { warnings: [warning] }) };
+}
+
 function errorMessage(text: string): string {
   try {
     const body = JSON.parse(text);

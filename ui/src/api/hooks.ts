@@ -7,6 +7,7 @@ import {
   isAlertmanagerOnly,
   type Params,
   requestWithHeaders,
+  warningOf,
 } from './client.ts';
 import { useMay } from './session.ts';
 import type { Cluster } from './types.ts';
@@ -48,7 +49,7 @@ export function useAlertmanager<T>(
       const { body, headers } = await requestWithHeaders<T>(`${alertmanagerPath}/${endpoint}?${query}`, {
         signal,
       });
-      const warning = /"(.*)"/.exec(headers.get('warning') ?? '')?.[1];
+      const warning = warningOf(headers);
       return { data: body, ...(warning && { warnings: [`This list may be out of date: ${warning}`] }) };
     },
     refetchInterval: refreshMs,

@@ -2,7 +2,16 @@ import { Button, Stack, TextInput } from '@mantine/core';
 import { useDocumentTitle } from '@mantine/hooks';
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { type ReactNode, useEffect, useState } from 'react';
-import { basePath, baseUrl, type Envelope, encodeParams, request, unauthorizedEvent } from '../api/client.ts';
+import {
+  basePath,
+  baseUrl,
+  type Envelope,
+  encodeParams,
+  request,
+  requestWithHeaders,
+  unauthorizedEvent,
+  warningOf,
+} from '../api/client.ts';
 import { openSession, type Session, SessionContext, useSession } from '../api/session.ts';
 import { Loading, Notice } from '../components/feedback.tsx';
 import { useParam } from '../lib/url_state.ts';
@@ -101,8 +110,13 @@ export function CurrentUser() {
   const { enabled, user, credential, roles, restrictions } = useSession();
   const [, showLogin] = useParam('login');
   const logout = useMutation({
-    mutationFn: () => request('api/v1/access/logout', { method: 'POST' }),
-    onSuccess: () => location.reload(),
+    mutationFn: () => requestWithHeaders('api/v1/access/logout', { method: 'POST' }),
+    onSuccess: ({ headers }) => {
+      const warning = warningOf(headers);
+      // The page is about to be replaced, and a notice with it.
+      if (warning !== undefined) alert(`This browser is logged out, but ${warning}.`);
+      location.reload();
+    },
   });
   if (!enabled) return null;
   const role = (['admin', 'editor', 'responder', 'viewer'] as const).find((one) => roles.includes(one));

@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { ScrollText } from 'lucide-react';
-import { type Envelope, request } from '../../api/client.ts';
+import { getList } from '../../api/client.ts';
 import { FilterInput } from '../../components/controls.tsx';
 import { type Column, DataTable, textColumn } from '../../components/data_table.tsx';
 import { Empty, Loaded, Status } from '../../components/feedback.tsx';
@@ -33,7 +33,7 @@ export function AuditPage() {
   const [filter, setFilter] = useParam('filter');
   const query = useQuery({
     queryKey: ['audit'],
-    queryFn: ({ signal }) => request<Envelope<AuditEntry[]>>('api/v1/access/audit?limit=10000', { signal }),
+    queryFn: ({ signal }) => getList<AuditEntry>('api/v1/access/audit?limit=10000', signal),
     refetchInterval: 10_000,
   });
   const matches = (entry: AuditEntry) =>

@@ -1,7 +1,7 @@
 import { Button, Drawer, Stack } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Inbox } from 'lucide-react';
-import { baseUrl, type Envelope, request } from '../../api/client.ts';
+import { baseUrl, type Envelope, getList, request } from '../../api/client.ts';
 import { useFlags } from '../../api/hooks.ts';
 import { ConfirmButton, FilterInput } from '../../components/controls.tsx';
 import { Empty, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
@@ -36,7 +36,7 @@ export function PushGroupsPage() {
 }
 
 async function fetchGroups({ signal }: { signal: AbortSignal }): Promise<Envelope<PushGroup[]>> {
-  const response = await request<Envelope<GroupResponse[]>>('pushgateway/api/v1/metrics', { signal });
+  const response = await getList<GroupResponse>('pushgateway/api/v1/metrics', signal);
   const groups = response.data.map(readGroup);
   return {
     ...response,
