@@ -111,3 +111,12 @@ test('shards that a nearby replica cannot read are read from the others', async 
   assert.deepEqual(await ask(copies), { shards: [0, 1], warnings: [] });
   assert.deepEqual(copies.asked, ['b 0,1', 'a 0,1']);
 });
+
+test('a doubt about a node does not hide that its data is missing', () => {
+  const gaps = new Gaps();
+  gaps.add({ nodeId: 'a', shards: [0] }, 'has yet to apply a deletion', true);
+  gaps.add({ nodeId: 'a', shards: [1] }, 'is down', false);
+  assert.deepEqual(gaps.warnings(), [
+    'incomplete answer: node a is down; its data for shards 0-1 is missing',
+  ]);
+});

@@ -1,5 +1,7 @@
 /** The shards that are missing from a result, by node. */
+
 import { bucketReason, doubtReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
+import { gravestReason } from './response.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
 export function formatShards(shards: Iterable<number>): string {
@@ -41,9 +43,10 @@ export class Gaps {
 
   add({ nodeId, shards }: ShardsAt, reason: string, isSettled: boolean): void {
     if (!isSettled) this.#isUnsettled = true;
-    const known = this.#byNode.get(nodeId);
-    if (known === undefined) this.#byNode.set(nodeId, { reason, shards: new Set(shards) });
-    else for (const shard of shards) known.shards.add(shard);
+    const known = this.#byNode.get(nodeId) ?? { reason, shards: new Set() };
+    known.reason = gravestReason([known.reason, reason]) ?? reason;
+    for (const shard of shards) known.shards.add(shard);
+    this.#byNode.set(nodeId, known);
   }
 
   /** Notes that this node has no quorum, so it cannot know what others stored recently. */
