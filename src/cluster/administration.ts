@@ -53,7 +53,13 @@ export class Administration {
     const isDrained = members.committed().some((each) => each.id === nodeId && each.status === 'drained');
     if (status === 'forgotten' && !isDrained && seen !== undefined && isLiving(seen.state))
       throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
+    const untilMs = clock.monotonicMs() + proposalDeadlineMs;
     do {
+      if (clock.monotonicMs() > untilMs)
+        throw new ProposalError(
+          proposalErrorCodes.refused,
+          `the shards of ${nodeId} are changing: try again`,
+        );
       const change = { kind: 'setMember', nodeId, status } as const;
       for (const command of status === 'forgotten'
         ? forgetCommands(node.state, nodeId, seen, nowMs)
@@ -116,7 +122,7 @@ export class Administration {
   async resignIfNeededForQuorum(): Promise<void> {
     const { nodeId, raft } = this.#cluster;
     const voters = this.#cluster.raft.group()?.voters ?? [];
-    if (raft.isFrozen || voters.length > 2 || !voters.includes(nodeId)) return;
+    if (raft.lacksQuorum || voters.length > 2 || !voters.includes(nodeId)) return;
     const resigned = Promise.withResolvers<boolean>();
     this.#onResigned = () => resigned.resolve(true);
     const giveUp = (): void => resigned.resolve(false);

@@ -335,14 +335,14 @@ test('the survivor of two nodes reports that it has no quorum, and keeps the tab
   const a = await start({ nodeId: 'left', expect: 2 }, log);
   const b = await start({ nodeId: 'right', expect: 2, join: [a.peers.advertiseAddress] });
   await Promise.all([a, b].map((node) => when(node, () => owners(node).length === 2)));
-  assert.equal(a.raft.isFrozen, false);
+  assert.equal(a.raft.lacksQuorum, false);
   const warned = said(/No quorum: shard placement is frozen/);
   await stop(b);
-  await when(a, () => a.raft.isFrozen);
+  await when(a, () => a.raft.lacksQuorum);
   await warned;
   assert.equal(owners(a).length, 2);
   const back = await start({ nodeId: 'right', expect: 2, join: [a.peers.advertiseAddress] });
-  await when(a, () => !a.raft.isFrozen);
+  await when(a, () => !a.raft.lacksQuorum);
   await Promise.all([a, back].map(stop));
 });
 
@@ -493,7 +493,7 @@ test('of two nodes either may lose its disk, one after the other', async () => {
       wiped,
       () => wiped.shards.table()?.shards.every(({ replicas }) => replicas.length === 2) === true,
     );
-    await when(other, () => !other.raft.isFrozen);
+    await when(other, () => !other.raft.lacksQuorum);
     // Until it votes with its new disk, only the other node has the committed entries.
     await when(
       wiped,
@@ -511,8 +511,8 @@ test('two nodes and a witness: the survivor has a quorum, and the witness no dat
   const nodes = [a, b, witness];
   await Promise.all(nodes.map((node) => when(node, () => owners(node).join() === 'data-1,data-2')));
   await stop(b);
-  await when(a, () => owners(a).join() === 'data-1' && !a.raft.isFrozen);
-  await when(witness, () => !witness.raft.isFrozen);
+  await when(a, () => owners(a).join() === 'data-1' && !a.raft.lacksQuorum);
+  await when(witness, () => !witness.raft.lacksQuorum);
   await Promise.all([a, witness].map(stop));
 });
 
@@ -573,7 +573,7 @@ test('when either of two voters leaves, the other leads and commits alone', asyn
     await goes.leave();
     await when(stays, () => stays.raft.isLeader() && owners(stays).join() === stays.nodeId, 3_000);
     assert.deepEqual(stays.raft.group()?.voters, [stays.nodeId]);
-    assert.equal(stays.raft.isFrozen, false);
+    assert.equal(stays.raft.lacksQuorum, false);
     await stop(stays);
   }
 });

@@ -48,9 +48,9 @@ export class Consensus {
   }
 
   /** Whether this node sees no quorum, so that the table, silences and the notification log cannot change. */
-  get isFrozen(): boolean {
+  get lacksQuorum(): boolean {
     // A stopped node has no quorum either.
-    return this.#stopped || this.#node.isFrozen;
+    return this.#stopped || this.#node.lacksQuorum;
   }
 
   /** The replicated entries of one space. */
@@ -84,7 +84,7 @@ export class Consensus {
   replay(hooks: ClusterHooks): void {
     if (this.leader() !== undefined) hooks.onLeader?.(this.leader());
     if (this.#leads) hooks.onLeading?.(true);
-    if (this.isFrozen) hooks.onFrozen?.(true);
+    if (this.lacksQuorum) hooks.onFrozen?.(true);
   }
 
   /** Tells the subscribers if this node has begun or ceased to lead. */

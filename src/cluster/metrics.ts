@@ -7,7 +7,7 @@ export interface ClusterReadings {
   term(): number;
   isLeader(): boolean;
   hasLeader(): boolean;
-  isFrozen(): boolean;
+  lacksQuorum(): boolean;
   tableVersion(): number;
   ownedShards(): number;
   commitIndex(): number;
@@ -49,7 +49,7 @@ export function clusterMetrics(registry: Registry, read: ClusterReadings): Clust
   gauge(
     'torchring_cluster_frozen',
     '1 while this node has no Raft quorum and shard placement is frozen.',
-    () => Number(read.isFrozen()),
+    () => Number(read.lacksQuorum()),
   );
   gauge('torchring_raft_commit_index', 'Index of the last committed Raft entry.', read.commitIndex);
   gauge(

@@ -43,8 +43,8 @@ export class PartitionSide {
   }
 
   /** To be called whenever the members change, and when the quorum is lost or restored. */
-  update(isFrozen: boolean): void {
-    if (!isFrozen) {
+  update(lacksQuorum: boolean): void {
+    if (!lacksQuorum) {
       this.#probing = undefined;
       this.#silent.clear();
       return;

@@ -35,7 +35,7 @@ interface Deps {
   readonly pool: () => Pick<Calls, 'call'>;
   readonly members: () => readonly Member[];
   readonly voters: () => readonly string[];
-  readonly isFrozen: () => boolean;
+  readonly lacksQuorum: () => boolean;
   /** The other nodes have a quorum, and can tell this one so. */
   readonly awaitsQuorum: () => boolean;
   /** Persists and announces that this node will have data that the table does not list. */
@@ -135,12 +135,12 @@ export class ProvisionalMode {
 
   /** Call when the quorum is lost or restored. */
   plan(): void {
-    const { isFrozen, members, voters } = this.#deps;
+    const { lacksQuorum, members, voters } = this.#deps;
     if (this.#isStopped) return;
-    this.#reachable.update(isFrozen());
+    this.#reachable.update(lacksQuorum());
     const unreachable = members().flatMap((one) => (this.#reachable.has(one) ? [] : one.meta.id));
-    this.#timer.update(isFrozen(), voters(), unreachable);
-    this.#isDue &&= isFrozen();
+    this.#timer.update(lacksQuorum(), voters(), unreachable);
+    this.#isDue &&= lacksQuorum();
     if (!this.#isDue || this.#deps.awaitsQuorum()) return;
     this.#isDue = false;
     void this.#begin();
@@ -172,9 +172,9 @@ export class ProvisionalMode {
   }
 
   async #begin(): Promise<void> {
-    const { prepare, isFrozen, loggedState, log, onTable, onPolicy } = this.#deps;
+    const { prepare, lacksQuorum, loggedState, log, onTable, onPolicy } = this.#deps;
     await prepare();
-    if (this.#isStopped || !isFrozen()) return;
+    if (this.#isStopped || !lacksQuorum()) return;
     log.warn('No quorum: taking over the shards of unreachable nodes');
     this.#isActive = true;
     this.#side = this.#workers(() => true);

@@ -44,7 +44,7 @@ export class QuorumRecovery {
 
   problems(): Problem[] {
     const { nodeId, group, membership } = this.#deps;
-    if (!group.node.isFrozen) return [];
+    if (!group.node.lacksQuorum) return [];
     if (membership.member(nodeId)?.meta.lacksState === true) {
       const message = 'This node has no cluster state, and gets no work until there is a quorum';
       return [{ code: 'awaiting_state', severity: 'warning', message }];

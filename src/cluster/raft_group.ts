@@ -77,7 +77,7 @@ export class RaftGroup implements TimedWrites {
   #running = false;
   #isWriting = false;
   #probing: Promise<void> | undefined;
-  #isFrozen = false;
+  #lacksQuorum = false;
   #stopped = false;
   #pumpDone: Promise<void> = Promise.resolve();
 
@@ -218,9 +218,9 @@ export class RaftGroup implements TimedWrites {
   #tick(): void {
     if (this.#stopped) return;
     this.step({ kind: 'tick', nowMs: Math.floor(this.#deps.clock.monotonicMs()) });
-    if (this.node.isFrozen !== this.#isFrozen) {
-      this.#isFrozen = this.node.isFrozen;
-      this.#deps.hooks().onFrozen(this.#isFrozen);
+    if (this.node.lacksQuorum !== this.#lacksQuorum) {
+      this.#lacksQuorum = this.node.lacksQuorum;
+      this.#deps.hooks().onFrozen(this.#lacksQuorum);
     }
   }
 

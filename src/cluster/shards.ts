@@ -65,7 +65,7 @@ export class Shards {
       pool: () => pool,
       members: () => members.all(),
       voters: () => raft.group()?.voters ?? [],
-      isFrozen: () => raft.isFrozen,
+      lacksQuorum: () => raft.lacksQuorum,
       awaitsQuorum: () => health.awaitsQuorum,
       prepare: () => this.#announceUnlisted(),
       loggedState: () => {
@@ -117,7 +117,9 @@ export class Shards {
 
   /** Whether a committed table is in force again and may not list data that is stored here. */
   get mustDeclare(): boolean {
-    return this.#cluster.unlisted.canBeSettled && !this.provisional.isActive && !this.#cluster.raft.isFrozen;
+    return (
+      this.#cluster.unlisted.canBeSettled && !this.provisional.isActive && !this.#cluster.raft.lacksQuorum
+    );
   }
 
   /** Announces that the table lists all data stored here, unless the quorum is lost again. */
@@ -160,11 +162,11 @@ export class Shards {
    */
   withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
     if (this.committed === undefined) return changes;
-    const isNews = !this.#isCurrent || (this.provisional.isActive && !this.#cluster.raft.isFrozen);
+    const isNews = !this.#isCurrent || (this.provisional.isActive && !this.#cluster.raft.lacksQuorum);
     // The policy that was read from the log may never have been committed.
     const replaced: ControlChange[] =
       !this.#isCurrent && this.provisional.isActive ? ['table', 'policy'] : ['table'];
-    if (!this.#cluster.raft.isFrozen) this.provisional.end();
+    if (!this.#cluster.raft.lacksQuorum) this.provisional.end();
     this.#isCurrent = true;
     return isNews ? new Set([...changes, ...replaced]) : changes;
   }

@@ -185,7 +185,7 @@ export class Startup {
       memberCounts: () => this.#parts?.members.counts() ?? {},
       term: () => this.#parts?.raft.term() ?? 0,
       isLeader: () => this.#parts?.raft.isLeader() === true,
-      isFrozen: () => this.#parts?.raft.isFrozen === true,
+      lacksQuorum: () => this.#parts?.raft.lacksQuorum === true,
       hasLeader: () => this.#parts?.raft.leader() !== undefined,
       tableVersion: () => this.#parts?.shards.table()?.version ?? 0,
       ownedShards: () =>

@@ -27,13 +27,13 @@ export class TakeOverTimer {
    * Call on every change, with whether the quorum is lost, the voters' node IDs, and the members that are down or
    * unreachable.
    */
-  update(isFrozen: boolean, voters: readonly string[], unreachable: readonly string[]): void {
+  update(lacksQuorum: boolean, voters: readonly string[], unreachable: readonly string[]): void {
     this.stop();
-    if (!isFrozen) {
+    if (!lacksQuorum) {
       this.#frozenSinceMs = undefined;
       this.#isOver = false;
     }
-    if (!isFrozen || this.#isOver) return;
+    if (!lacksQuorum || this.#isOver) return;
     const nowMs = this.#clock.monotonicMs();
     this.#frozenSinceMs ??= nowMs;
     const pauseMs = canElect(voters, unreachable) ? electionMs : returnMs;

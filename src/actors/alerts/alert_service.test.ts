@@ -59,7 +59,7 @@ class World {
         members: { hasVersion: () => true },
         shards: { table: () => undefined, standIn: () => this.standIn },
         raft: {
-          isFrozen: false,
+          lacksQuorum: false,
           proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
           leader: () => this.leader,
           keyed: () => ({ get: () => undefined, entries: () => [] }),

@@ -514,7 +514,7 @@ export class AlertService {
     if (leader !== undefined && !(await cluster.raft.catchUp(leaderDeadlineMs)))
       throw new CodedError('no_leader', 'this node has no contact with a leader');
     try {
-      const waits = !cluster.raft.isFrozen;
+      const waits = !cluster.raft.lacksQuorum;
       return await this.#askNotifier((replyTo) => ({ type: 'view', what, query, replyTo }), waits, endMs);
     } catch (error) {
       throw this.#failureAt(leader, error);

@@ -110,7 +110,7 @@ export class RuleManager {
       epochs: (this.#table?.shards ?? []).map(({ owner, epoch }) =>
         owner === link.selfNodeId ? epoch : null,
       ),
-      hasQuorum: !cluster.raft.isFrozen && !cluster.shards.isProvisional,
+      hasQuorum: !cluster.raft.lacksQuorum && !cluster.shards.isProvisional,
       mayActAlone: quorum.mayActAlone,
       hasOtherMembers: cluster.members.all().length > 1,
     };

@@ -132,7 +132,7 @@ export class NotificationHistory {
 
   /** Whether records are being committed. Without a quorum they only wait. */
   get isWriting(): boolean {
-    return this.#queue.isWriting && !this.#cluster.raft.isFrozen;
+    return this.#queue.isWriting && !this.#cluster.raft.lacksQuorum;
   }
 
   stop(): void {

@@ -25,9 +25,9 @@ export class QuorumWatch {
     this.#clock = clock;
     this.#delayMs = delayMs;
     this.#unsubscribe = cluster.events.subscribe({
-      onFrozen: (isFrozen) => {
+      onFrozen: (lacksQuorum) => {
         this.#period?.timer?.cancel();
-        this.#period = isFrozen ? { sinceMs: clock.monotonicMs(), mayAct: false } : undefined;
+        this.#period = lacksQuorum ? { sinceMs: clock.monotonicMs(), mayAct: false } : undefined;
         void this.#probe();
       },
     });

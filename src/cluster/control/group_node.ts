@@ -259,7 +259,7 @@ export class GroupNode {
   }
 
   /** Whether there has been no leader for longer than an election takes, which means that there is no quorum. */
-  get isFrozen(): boolean {
+  get lacksQuorum(): boolean {
     return this.#leaderlessTicks >= frozenTicks;
   }
 

@@ -129,8 +129,8 @@ function slowLinks(
 ): Link[] {
   const loads = new Map(fresh.map(({ node, loadMs }) => [node, loadMs]));
   const links: Link[] = [];
-  for (const { node, waits, loadMs, isFrozen, atMs } of fresh) {
-    if (isFrozen && node !== leader && stalledMs >= limitMs('link', usualMs))
+  for (const { node, waits, loadMs, lacksQuorum, atMs } of fresh) {
+    if (lacksQuorum && node !== leader && stalledMs >= limitMs('link', usualMs))
       links.push({ ends: [node, leader], waitMs: stalledMs, atMs });
     for (const wait of waits.filter(({ kind }) => kind === 'link')) {
       const unexplainedMs = measure(wait) - loadMs - (loads.get(wait.peer) ?? 0);

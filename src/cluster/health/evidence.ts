@@ -32,7 +32,7 @@ export interface HealthReport {
   readonly loadMs: number;
   readonly unreached?: readonly Unreached[];
   /** The node hears from no leader. */
-  readonly isFrozen: boolean;
+  readonly lacksQuorum: boolean;
 }
 
 /** From half of the limit on, a wait is probed and reported in every round. */

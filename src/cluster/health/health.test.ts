@@ -16,7 +16,12 @@ function reportOf(node: string, nodes: string, own: Waits[string] = {}): HealthR
     return { kind, peer, latestMs: ms, lastingMs: ms };
   };
   const links = [...nodes].filter((peer) => peer !== node).map((peer) => wait('link', peer));
-  return { node, waits: [wait('wal'), wait('worker'), ...links], loadMs: own['load'] ?? 0, isFrozen: false };
+  return {
+    node,
+    waits: [wait('wal'), wait('worker'), ...links],
+    loadMs: own['load'] ?? 0,
+    lacksQuorum: false,
+  };
 }
 
 function sickOf(nodes: string, waits: Waits, cheapest = ''): string[] {

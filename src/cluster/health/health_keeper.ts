@@ -54,8 +54,8 @@ export class HealthKeeper {
 
   /** A node that lacked the last leader needs a moment to find this one, which says nothing about their link. */
   note(report: Dated<HealthReport>): void {
-    const isFrozen = report.isFrozen && report.atMs - this.#startMs > reportAgeMs.fresh;
-    this.reports.set(report.node, { ...report, isFrozen });
+    const lacksQuorum = report.lacksQuorum && report.atMs - this.#startMs > reportAgeMs.fresh;
+    this.reports.set(report.node, { ...report, lacksQuorum });
   }
 
   /** Returns the records to commit, if they change. */

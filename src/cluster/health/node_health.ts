@@ -84,17 +84,17 @@ export class NodeHealth {
   /** The sick nodes. Without a quorum there are none, because every node that is left has to work. */
   get records(): readonly HealthRecord[] {
     const { node } = this.#deps.group;
-    return node.isFrozen || !node.isCurrent
+    return node.lacksQuorum || !node.isCurrent
       ? []
       : healthRecords(node.state).filter(({ state }) => state !== 'recovered');
   }
 
   get demoted(): readonly string[] {
     const { nodeId } = this.#settings;
-    const { applied, isFrozen } = this.#deps.group.node;
+    const { applied, lacksQuorum } = this.#deps.group.node;
     const demoted = demotedIn(this.records);
     const isNews =
-      this.knowsQuorum && this.#heard.isDemoted && (isFrozen || this.#heard.index > applied.index);
+      this.knowsQuorum && this.#heard.isDemoted && (lacksQuorum || this.#heard.index > applied.index);
     return isNews && !demoted.includes(nodeId) ? [...demoted, nodeId] : demoted;
   }
 
@@ -117,7 +117,7 @@ export class NodeHealth {
     if (!this.isDemoted) return true;
     if (record !== undefined) return isEgress(record);
     // The leader's response may arrive before its record.
-    return !this.#deps.group.node.isFrozen && (this.#report?.unreached?.length ?? 0) > 0;
+    return !this.#deps.group.node.lacksQuorum && (this.#report?.unreached?.length ?? 0) > 0;
   }
 
   /** Whether a leader has responded lately, be it through another node. */
@@ -128,7 +128,7 @@ export class NodeHealth {
   /** This node has no leader, but must not take over shards: the others have a quorum, and do its work or soon will. */
   get awaitsQuorum(): boolean {
     const { group, clock } = this.#deps;
-    if (!group.node.isFrozen || !this.knowsQuorum) return false;
+    if (!group.node.lacksQuorum || !this.knowsQuorum) return false;
     return (
       this.#heard.isDemoted ||
       (this.#settings.isDemotionOn && clock.monotonicMs() - this.#ledMs < cutOffMsMax)
@@ -139,7 +139,11 @@ export class NodeHealth {
   round(measured: Pick<HealthReport, 'waits' | 'loadMs' | 'unreached'> | undefined): void {
     const { group, clock } = this.#deps;
     if (group.node.leader !== undefined) this.#ledMs = clock.monotonicMs();
-    this.#report = measured && { ...measured, node: this.#settings.nodeId, isFrozen: group.node.isFrozen };
+    this.#report = measured && {
+      ...measured,
+      node: this.#settings.nodeId,
+      lacksQuorum: group.node.lacksQuorum,
+    };
     if (this.#report !== undefined) this.#send(this.#report);
     this.observeMembers();
     this.#decide();
@@ -188,10 +192,10 @@ export class NodeHealth {
       const passesOn = from === request.node && request.removes === '' && leader !== this.#settings.nodeId;
       return this.#call(passesOn ? leader : undefined, request, deadlineMs.report);
     }
-    const { node, loadMs, isFrozen, removes: follower, reachesOthers } = request;
+    const { node, loadMs, lacksQuorum, removes: follower, reachesOthers } = request;
     const waits = request.waits.filter(({ kind }) => Object.hasOwn(slowMs, kind)) as readonly Wait[];
     const unreached = request.unreached.map(({ count, reachedBy }) => ({ count, reachedBy }));
-    const owner = { node, waits, unreached, loadMs, isFrozen, atMs: clock.monotonicMs() };
+    const owner = { node, waits, unreached, loadMs, lacksQuorum, atMs: clock.monotonicMs() };
     const { reports } = leading.keeper;
     if (follower === '') leading.keeper.note(owner);
     const records = healthRecords(state);
@@ -224,7 +228,7 @@ export class NodeHealth {
       void this.#call(to, toWire(report), deadlineMs.report).then((response) => {
         if (response.index === 0n) return;
         if (to === leader && this.#sent.atMs === atMs) this.#isUnanswered = false;
-        this.#hear(response, report.isFrozen);
+        this.#hear(response, report.lacksQuorum);
       });
   }
 

@@ -21,7 +21,7 @@ function replicated<T>(space: 'session' | 'audit', version: number) {
             for (const each of [state, follower]) each.apply(command);
           },
           catchUp: async () => true,
-          isFrozen: false,
+          lacksQuorum: false,
         },
       }).raft,
     systemClock,

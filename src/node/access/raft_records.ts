@@ -66,7 +66,7 @@ export class RaftRecords<T> implements SharedRecords<T> {
   /** Concurrent callers share one request to the leader. */
   async catchUp(): Promise<boolean> {
     const raft = this.#raft();
-    if (raft === undefined || raft.isFrozen) return false;
+    if (raft === undefined || raft.lacksQuorum) return false;
     this.#catchingUp ??= raft.catchUp(waitMs).finally(() => {
       this.#catchingUp = undefined;
     });

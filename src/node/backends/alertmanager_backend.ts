@@ -105,7 +105,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   async catchUp(copy: 'silences' | 'notifications'): Promise<void> {
     const { cluster } = this.#parts;
-    if (!cluster.raft.isFrozen && (await cluster.raft.catchUp(catchUpDeadlineMs))) return;
+    if (!cluster.raft.lacksQuorum && (await cluster.raft.catchUp(catchUpDeadlineMs))) return;
     const voters = cluster.raft.group()?.voters ?? [];
     const isInEveryQuorum = voters.length <= 2 && voters.includes(cluster.nodeId);
     // Without a quorum, the node reads its whole log, which is enough for silences. Notifications continue

@@ -47,7 +47,7 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
   const parts: AlertmanagerParts = {
     cluster: fakeCluster({
       nodeId: 'a',
-      raft: { leader: () => 'a', catchUp: async () => true, isFrozen: false, group: () => undefined },
+      raft: { leader: () => 'a', catchUp: async () => true, lacksQuorum: false, group: () => undefined },
       members: { all: () => [] },
       shards: { isProvisional: false },
     }),

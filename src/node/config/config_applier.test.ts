@@ -38,7 +38,7 @@ class World {
         nodeId: 'a',
         health: { records: [], demoted: [], excluded: [] },
         shards: { table: () => this.table, isProvisional: false },
-        raft: { isFrozen: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
+        raft: { lacksQuorum: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {
           version: 2,
           diskOf: () => 0,

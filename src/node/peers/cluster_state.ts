@@ -12,7 +12,7 @@ export type KnownCluster = ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'
 export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterState {
   const members = cluster.members.all();
   const self = cluster.nodeId;
-  const lacksQuorum = cluster.raft.isFrozen;
+  const lacksQuorum = cluster.raft.lacksQuorum;
   const { isProvisional } = cluster.shards;
   // A member without state serves nothing until there is a quorum.
   const serves = ({ id, lacksState }: MemberMeta): boolean =>

@@ -23,7 +23,7 @@ export async function releaseOwnership({ cluster, clock, log }: Deps): Promise<v
     return id !== nodeId && member !== undefined && isLiving(member.state) && member.meta.isStopping !== true;
   };
   const isDone = (): boolean =>
-    cluster.raft.isFrozen ||
+    cluster.raft.lacksQuorum ||
     cluster.shards.table()?.shards.some(({ owner, inSync }) => owner === nodeId && inSync.some(canOwn)) !==
       true;
   cluster.members.announce({ isStopping: true });

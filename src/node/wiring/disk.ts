@@ -65,7 +65,7 @@ function keepDiskMarked(cluster: ClusterNode, clock: Clock): () => void {
   let marksDue = 2;
   let isProposing = false;
   const check = (): void => {
-    if (isProposing || marksDue === 0 || cluster.raft.isFrozen || cluster.shards.table() === undefined)
+    if (isProposing || marksDue === 0 || cluster.raft.lacksQuorum || cluster.shards.table() === undefined)
       return;
     // A node that is alone has no other log to compare its own with.
     const isAlone = cluster.members.committed().length <= 1;

@@ -19,7 +19,7 @@ export function exchangeSplits({ cluster, calls, clock, onStop }: ClusterContext
   let timer: Timer | undefined;
   const poll = (): void => {
     timer?.cancel();
-    if (!cluster.raft.isFrozen) return;
+    if (!cluster.raft.lacksQuorum) return;
     timer = clock.after(pollMs, poll);
     for (const { state, meta } of cluster.members.all()) {
       if (!isLiving(state) || meta.id === cluster.nodeId) continue;

@@ -74,7 +74,7 @@ export class GapKeeper {
       log.debug({ err: errorText(error) }, 'Failed to change the list of gaps; retrying');
     // Separate, because a node that has returned may wait long for its handoffs.
     const timers = [() => this.#commit(), () => this.#endReturned()].map((task) =>
-      repeat(clock, tickMs, () => (cluster.raft.isFrozen ? undefined : task().catch(failed))),
+      repeat(clock, tickMs, () => (cluster.raft.lacksQuorum ? undefined : task().catch(failed))),
     );
     return () => {
       for (const stop of stops) stop();

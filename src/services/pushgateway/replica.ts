@@ -68,7 +68,7 @@ export class Replica {
   /** Includes every acknowledged change, unless no leader responds, in which case it calls `onStale`. */
   async read(onStale?: () => void): Promise<Iterable<Group>> {
     const { cluster } = this.#deps;
-    if (cluster.raft.isFrozen || !(await cluster.raft.catchUp(catchUpDeadlineMs))) onStale?.();
+    if (cluster.raft.lacksQuorum || !(await cluster.raft.catchUp(catchUpDeadlineMs))) onStale?.();
     if (!this.#isUsable())
       throw new PushError(503, 'this node has not caught up with the cluster since it started');
     return decodeAll(this.liveEntries());
@@ -80,7 +80,7 @@ export class Replica {
    */
   async #leaveToOtherNode(): Promise<void> {
     const { cluster } = this.#deps;
-    if (this.#wasStandIn && !cluster.raft.isFrozen && (await cluster.raft.catchUp(catchUpDeadlineMs)))
+    if (this.#wasStandIn && !cluster.raft.lacksQuorum && (await cluster.raft.catchUp(catchUpDeadlineMs)))
       await this.#sampler.handOver(this.liveEntries());
     this.#wasStandIn = false;
     this.#sampler.reset();

@@ -77,7 +77,7 @@ export class ScrapingJobs {
       return isListed || !listed.has(id);
     });
     this.#listed = listed;
-    if (active.length < recorded.length && !this.#deps.cluster.raft.isFrozen) this.#record(active);
+    if (active.length < recorded.length && !this.#deps.cluster.raft.lacksQuorum) this.#record(active);
     return active.length > 0;
   }
 
@@ -94,7 +94,7 @@ export class ScrapingJobs {
     // The record of release 0.3.0 names no job.
     const scrapers: Scraper[] = Array.isArray(listed) ? listed : [];
     return scrapers.filter(
-      ([job, untilMs]) => configs.has(job) && (cluster.raft.isFrozen || untilMs > clock.nowMs()),
+      ([job, untilMs]) => configs.has(job) && (cluster.raft.lacksQuorum || untilMs > clock.nowMs()),
     );
   }
 

@@ -17,7 +17,7 @@ function statusOfA(asked: string[]): ClusterStatus {
     health: { records: [], demoted: [], excluded: [] },
     recovery: { lostVoters: [] },
     raft: {
-      isFrozen: false,
+      lacksQuorum: false,
       leader: () => 'a',
       term: () => 1,
       catchUp: async () => true,

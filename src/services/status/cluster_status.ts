@@ -34,7 +34,8 @@ export class ClusterStatus {
   async view(): Promise<ClusterOverview> {
     const { cluster, calls } = this.#deps;
     // Makes a change just made through another node visible here. That needs a leader.
-    if (!cluster.raft.isFrozen && cluster.raft.leader() !== undefined) await cluster.raft.catchUp(catchUpMs);
+    if (!cluster.raft.lacksQuorum && cluster.raft.leader() !== undefined)
+      await cluster.raft.catchUp(catchUpMs);
     const state = this.#state();
     const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
     const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);

@@ -49,7 +49,7 @@ export function clusterView(
     name,
     self: cluster.nodeId,
     leader: cluster.raft.leader() ?? null,
-    frozen: cluster.raft.isFrozen,
+    frozen: cluster.raft.lacksQuorum,
     notifier: notifier ?? null,
     version: table?.version ?? 0,
     members: members.sort((a, b) => (a.id < b.id ? -1 : 1)),
@@ -61,7 +61,7 @@ export function clusterView(
     movements: movementsOf(
       shards,
       known.filter(
-        ({ meta }) => !excluded.includes(meta.id) && (!cluster.raft.isFrozen || meta.lacksState !== true),
+        ({ meta }) => !excluded.includes(meta.id) && (!cluster.raft.lacksQuorum || meta.lacksState !== true),
       ),
     ),
     placement: (table?.placement?.jobs ?? []).map(({ job, labels, mixedUntilMs }) => {

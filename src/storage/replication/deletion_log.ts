@@ -83,7 +83,7 @@ export class DeletionLog {
    */
   get isRestoring(): boolean {
     this.#refresh();
-    return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.raft.isFrozen);
+    return !this.#remembered.isLoaded || (this.#lost.length > 0 && !this.#parts.cluster.raft.lacksQuorum);
   }
 
   /** Resolves once the listed deletions are saved to disk, or saving them has failed. */
@@ -209,11 +209,11 @@ export class DeletionLog {
   #learn(): void {
     const { cluster, clock, askPeers, onChange } = this.#parts;
     this.#poll?.cancel();
-    if (!cluster.raft.isFrozen && this.#learned === undefined) return;
+    if (!cluster.raft.lacksQuorum && this.#learned === undefined) return;
     this.#poll = clock.after(pollMs, () => this.#learn());
     const known = this.list;
     const take = ({ last, entries }: DeletionList): void => {
-      if (!cluster.raft.isFrozen || last <= this.list.last || this.#lost.length > 0) return;
+      if (!cluster.raft.lacksQuorum || last <= this.list.last || this.#lost.length > 0) return;
       this.#learned = { last, entries: [...known.entries, ...entries] };
       onChange();
     };
@@ -222,7 +222,7 @@ export class DeletionLog {
       this.#learned = undefined;
       onChange();
     };
-    if (cluster.raft.isFrozen) askPeers(known.last, take);
+    if (cluster.raft.lacksQuorum) askPeers(known.last, take);
     else cluster.raft.catchUp(pollMs).then(forget, () => undefined);
   }
 }

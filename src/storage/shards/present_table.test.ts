@@ -9,7 +9,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 class World {
   readonly clock = new VirtualClock();
   readonly group = {
-    isFrozen: false,
+    lacksQuorum: false,
     catchUp: (): Promise<boolean> => new Promise((resolve) => this.#waiting.push(resolve)),
   };
   readonly #waiting: ((isPresent: boolean) => void)[] = [];
@@ -59,17 +59,17 @@ test('the first queries wait for one check, and later ones do not wait while it 
 });
 
 test('after a pause or a partition, queries wait for a new check or for the quorum to be known lost', async () => {
-  for (const isFrozen of [false, true]) {
+  for (const lacksQuorum of [false, true]) {
     const world = new World();
     world.query();
     await world.answer(true);
     world.clock.advance(30_000);
     world.query();
     assert.equal(await world.begun(), 1);
-    world.group.isFrozen = isFrozen;
-    await world.answer(!isFrozen);
+    world.group.lacksQuorum = lacksQuorum;
+    await world.answer(!lacksQuorum);
     assert.equal(await world.begun(), 2);
-    assert.equal(world.isPresent, !isFrozen);
+    assert.equal(world.isPresent, !lacksQuorum);
   }
 });
 
@@ -94,7 +94,7 @@ test('a check that fails at once is not repeated without a pause', async () => {
     asked++;
     return Promise.resolve(false);
   };
-  const ready = new PresentTable({ isFrozen: false, catchUp }, clock).ready(60_000);
+  const ready = new PresentTable({ lacksQuorum: false, catchUp }, clock).ready(60_000);
   await turn();
   clock.advance(10);
   await turn();

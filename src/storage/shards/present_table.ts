@@ -9,7 +9,7 @@ export interface AgreedTable {
   /** Whether this node has applied, within the deadline, everything that was committed before the call. */
   catchUp(deadlineMs: number): Promise<boolean>;
   /** Whether the quorum is known to be lost. */
-  readonly isFrozen: boolean;
+  readonly lacksQuorum: boolean;
 }
 
 /** While queries run, the check is refreshed early enough that none has to wait. */
@@ -56,7 +56,7 @@ export class PresentTable {
   async #known(sinceMs: number, asked: Promise<void>): Promise<void> {
     const endMs = this.#clock.monotonicMs() + waitMsMax;
     await asked;
-    while (this.#knownMs < sinceMs && !this.#table.isFrozen && this.#clock.monotonicMs() < endMs) {
+    while (this.#knownMs < sinceMs && !this.#table.lacksQuorum && this.#clock.monotonicMs() < endMs) {
       // The check may fail at once, repeatedly.
       await delay(this.#clock, requestRetryMs);
       await this.#ask();
@@ -71,7 +71,7 @@ export class PresentTable {
   }
 
   async #catchUp(): Promise<void> {
-    if (this.#table.isFrozen) return;
+    if (this.#table.lacksQuorum) return;
     const sinceMs = this.#clock.monotonicMs();
     const isPresent = await this.#table.catchUp(askMs).catch(() => false);
     if (isPresent) this.#knownMs = sinceMs;

@@ -278,7 +278,7 @@ export class VirtualCluster {
 
   #isSettled({ cluster, threads }: VirtualNode): boolean {
     if (threads.some(({ hasEnded }) => hasEnded)) return false;
-    if (cluster?.shards.table()?.version !== this.table.version || cluster.raft.isFrozen) return false;
+    if (cluster?.shards.table()?.version !== this.table.version || cluster.raft.lacksQuorum) return false;
     const settled = cluster.members
       .all()
       .filter((one) => one.state === 'alive' && !cluster.members.hasUnlistedData(one));
@@ -287,7 +287,9 @@ export class VirtualCluster {
 
   #watchConnection(): void {
     const { clock } = this.world;
-    const isApart = this.nodes.some(({ isPaused, cluster }) => isPaused || cluster?.raft.isFrozen === true);
+    const isApart = this.nodes.some(
+      ({ isPaused, cluster }) => isPaused || cluster?.raft.lacksQuorum === true,
+    );
     const isStalled = this.causes.has(/^(stall(?!Disk)|crashWorker|sicken)/, clock.monotonicMs());
     if (isApart || isStalled || !this.network.isWhole) this.#apartMs = clock.monotonicMs();
     if (this.withData.some((node) => node.wasFrozenSince(clock.monotonicMs() - lookMs)))

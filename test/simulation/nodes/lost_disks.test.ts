@@ -232,7 +232,7 @@ test('voters that are down must be named; if they return, they rejoin with their
     await assert.rejects(scene.recover(survivor, ['node-9']), /has no member node-9/);
     const planned = await survivor.services?.recovery.run(['node-2', 'node-3'], false);
     await scene.cluster.pause(5_000);
-    assert.equal(survivor.cluster?.raft.isFrozen, true);
+    assert.equal(survivor.cluster?.raft.lacksQuorum, true);
     assert.deepEqual(await scene.recover(survivor, ['node-2', 'node-3']), planned);
     await scene.cluster.pause(30_000);
     const { data, warnings = [] } = await survivor.answer('count(during)', {

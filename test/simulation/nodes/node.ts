@@ -158,7 +158,7 @@ export class VirtualNode {
 
   /** Whether it has been without a quorum at any time since then, on the monotonic clock. */
   wasFrozenSince(sinceMs: number): boolean {
-    return this.cluster?.raft.isFrozen === true || this.#thawedMs >= sinceMs;
+    return this.cluster?.raft.lacksQuorum === true || this.#thawedMs >= sinceMs;
   }
 
   // ---- Starting and stopping
@@ -303,9 +303,9 @@ export class VirtualNode {
       const state = clusterState(cluster, cluster.shards.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
-    const onFrozen = (isFrozen: boolean): void => {
-      this.#parts.log(`${this.id} ${isFrozen ? 'loses' : 'regains'} the quorum`);
-      if (!isFrozen) this.#thawedMs = this.#parts.world.clock.monotonicMs();
+    const onFrozen = (lacksQuorum: boolean): void => {
+      this.#parts.log(`${this.id} ${lacksQuorum ? 'loses' : 'regains'} the quorum`);
+      if (!lacksQuorum) this.#thawedMs = this.#parts.world.clock.monotonicMs();
       tell();
     };
     return cluster.events.subscribe({

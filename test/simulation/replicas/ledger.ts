@@ -42,7 +42,7 @@ export class Ledger {
    * that it never catches up.
    */
   isBehind({ group }: SimNode): boolean {
-    return group?.isFrozen === false && (group.state.table?.version ?? 0) < this.#lastingVersion;
+    return group?.lacksQuorum === false && (group.state.table?.version ?? 0) < this.#lastingVersion;
   }
 
   storeOf(id: string): Store {

@@ -169,7 +169,7 @@ export class Replicas {
     if (life.isFirstTable) this.#remember(node, committed);
     life.isFirstTable = false;
     const { nowMs } = this.#cluster.queue;
-    life.frozenSinceMs = group.isFrozen ? (life.frozenSinceMs ?? nowMs) : undefined;
+    life.frozenSinceMs = group.lacksQuorum ? (life.frozenSinceMs ?? nowMs) : undefined;
     const isProvisional = nowMs - (life.frozenSinceMs ?? nowMs) >= takeOverAfterMs;
     if (isProvisional) node.setUnlisted(true);
     const table = isProvisional ? this.#provisional(node, life, committed) : committed;

@@ -17,7 +17,7 @@ interface Asked {
   readonly view: ClusterView;
   table: ShardTable | undefined;
   membersVersion: number;
-  isFrozen: boolean;
+  lacksQuorum: boolean;
 }
 
 /** What was found of each shard. */
@@ -85,7 +85,7 @@ export class Responses {
 
   #viewOf(node: SimNode): ClusterView | undefined {
     const { group, gossip, id, membersVersion } = node;
-    const isFrozen = group?.isFrozen === true;
+    const lacksQuorum = group?.lacksQuorum === true;
     const table = this.#tableOf(node);
     if (group === undefined || gossip === undefined || table === undefined) return undefined;
     let asked = this.#asked.get(group);
@@ -94,17 +94,21 @@ export class Responses {
         view: new ClusterView(id, table.shards.length, this.#clock),
         table: undefined,
         membersVersion,
-        isFrozen: false,
+        lacksQuorum: false,
       };
       this.#asked.set(group, asked);
     }
-    if (asked.table !== table || asked.membersVersion !== membersVersion || asked.isFrozen !== isFrozen) {
+    if (
+      asked.table !== table ||
+      asked.membersVersion !== membersVersion ||
+      asked.lacksQuorum !== lacksQuorum
+    ) {
       const members = gossip.members();
       const living = members.filter(({ state }) => state === 'alive' || state === 'suspect');
       const live = living.map(({ meta }) => meta.id);
       const unlisted = members.filter(({ meta }) => meta.hasUnlistedData).map(({ meta }) => meta.id);
-      asked.view.update({ self: id, table, live, unlisted, lacksQuorum: isFrozen });
-      Object.assign(asked, { table, membersVersion, isFrozen });
+      asked.view.update({ self: id, table, live, unlisted, lacksQuorum: lacksQuorum });
+      Object.assign(asked, { table, membersVersion, lacksQuorum });
     }
     return asked.view;
   }

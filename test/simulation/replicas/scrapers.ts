@@ -26,7 +26,7 @@ export class Scrapers {
     const { nodes, network, queue, options } = this.#cluster;
     const scrapers = Array.from({ length: options.shards }, (): string[] => []);
     // Without a quorum, two nodes may disagree about which members are up.
-    const isConnected = network.isWhole && !nodes.some(({ group }) => group?.isFrozen === true);
+    const isConnected = network.isWhole && !nodes.some(({ group }) => group?.lacksQuorum === true);
     for (const node of isConnected ? nodes : []) {
       if (this.#ledger.isBehind(node)) continue;
       for (const [shard, { owner }] of this.#tableOf(node)?.shards.entries() ?? [])

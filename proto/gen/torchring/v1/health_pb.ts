@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/health.proto.
  */
 export const file_torchring_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("Chl0b3JjaHJpbmcvdjEvaGVhbHRoLnByb3RvEgx0b3JjaHJpbmcudjEiTwoKSGVhbHRoV2FpdBIMCgRraW5kGAEgASgJEgwKBHBlZXIYAiABKAkSEQoJbGF0ZXN0X21zGAMgASgNEhIKCmxhc3RpbmdfbXMYBCABKA0ixQEKDUhlYWx0aFJlcXVlc3QSDAoEbm9kZRgBIAEoCRInCgV3YWl0cxgCIAMoCzIYLnRvcmNocmluZy52MS5IZWFsdGhXYWl0Eg8KB2xvYWRfbXMYAyABKA0SEQoJaXNfZnJvemVuGAQgASgIEg8KB3JlbW92ZXMYBSABKAkSFgoOcmVhY2hlc19vdGhlcnMYBiABKAgSMAoJdW5yZWFjaGVkGAcgAygLMh0udG9yY2hyaW5nLnYxLkhlYWx0aFVucmVhY2hlZCI0Cg9IZWFsdGhVbnJlYWNoZWQSDQoFY291bnQYASABKA0SEgoKcmVhY2hlZF9ieRgCIAMoCSJHCg5IZWFsdGhSZXNwb25zZRINCgVpbmRleBgBIAEoBBISCgppc19kZW1vdGVkGAIgASgIEhIKCm1heV9yZW1vdmUYAyABKAhiBnByb3RvMw");
+  fileDesc("Chl0b3JjaHJpbmcvdjEvaGVhbHRoLnByb3RvEgx0b3JjaHJpbmcudjEiTwoKSGVhbHRoV2FpdBIMCgRraW5kGAEgASgJEgwKBHBlZXIYAiABKAkSEQoJbGF0ZXN0X21zGAMgASgNEhIKCmxhc3RpbmdfbXMYBCABKA0iyAEKDUhlYWx0aFJlcXVlc3QSDAoEbm9kZRgBIAEoCRInCgV3YWl0cxgCIAMoCzIYLnRvcmNocmluZy52MS5IZWFsdGhXYWl0Eg8KB2xvYWRfbXMYAyABKA0SFAoMbGFja3NfcXVvcnVtGAQgASgIEg8KB3JlbW92ZXMYBSABKAkSFgoOcmVhY2hlc19vdGhlcnMYBiABKAgSMAoJdW5yZWFjaGVkGAcgAygLMh0udG9yY2hyaW5nLnYxLkhlYWx0aFVucmVhY2hlZCI0Cg9IZWFsdGhVbnJlYWNoZWQSDQoFY291bnQYASABKA0SEgoKcmVhY2hlZF9ieRgCIAMoCSJHCg5IZWFsdGhSZXNwb25zZRINCgVpbmRleBgBIAEoBBISCgppc19kZW1vdGVkGAIgASgIEhIKCm1heV9yZW1vdmUYAyABKAhiBnByb3RvMw");
 
 /**
  * @generated from message torchring.v1.HealthWait
@@ -72,9 +72,9 @@ export type HealthRequest = Message<"torchring.v1.HealthRequest"> & {
   loadMs: number;
 
   /**
-   * @generated from field: bool is_frozen = 4;
+   * @generated from field: bool lacks_quorum = 4;
    */
-  isFrozen: boolean;
+  lacksQuorum: boolean;
 
   /**
    * A follower that the node wants to remove from in-sync sets, and whether a third node responds to it in time.

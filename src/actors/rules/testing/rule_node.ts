@@ -118,7 +118,7 @@ export class RuleNode {
       link: new NodeLink(system, transport, id),
       workers: { layout: { shards: 128, stores: 1, workers: 1 }, get: () => worker },
       cluster: fakeCluster({
-        raft: { isFrozen: false },
+        raft: { lacksQuorum: false },
         shards: { isProvisional: false },
         members: { all: () => [] },
       }),

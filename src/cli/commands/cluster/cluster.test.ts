@@ -71,7 +71,7 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
     health: { records: [], demoted: [], excluded: [] },
     raft: {
       leader: () => undefined,
-      isFrozen: true,
+      lacksQuorum: true,
       term: () => 4,
       keyed: () => ({ get: () => undefined }) as unknown as KeyedEntries,
       group: () => ({ groupId: 'g', voters: ['c', 'a'] }),
