@@ -1,7 +1,7 @@
 /**
  * Remote write 2.0 with 60 samples per series: 20,000 counters, or a quarter as many native histograms or counters with exemplars.
  * Each program receives them, and in a second run also sends them to a destination that discards them. The CPU of sending is
- * the difference.
+ * the difference. TORCHRING_BENCH_ROWS chooses among `floats`, `native histograms` and `exemplars`.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -10,6 +10,7 @@ import { ProtoReader } from '../../src/formats/remote/proto_reader.ts';
 import { uncompressBody } from '../../src/formats/remote/snappy.ts';
 import { until } from '../../src/lib/base/testing/until.ts';
 import type { Figure } from '../figure.ts';
+import { hasRow } from '../peers/side_by_side.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
 import { Comparison, deadlineMs, Program } from './support/programs.ts';
 import { assertExemplars } from './support/queries.ts';
@@ -26,6 +27,7 @@ export default async function* remoteWrite2(): AsyncGenerator<Figure> {
 }
 
 async function* measure(what: string, load: Load2): AsyncGenerator<Figure> {
+  if (!hasRow(what)) return;
   const writes = encodeWrites2(load);
   const flags = load.hasExemplars ? ['--enable-feature=exemplar-storage'] : [];
   const comparison = new Comparison();

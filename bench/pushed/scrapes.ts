@@ -1,13 +1,14 @@
 /**
  * Ten targets with 10,000 series together are scraped 30 times, once a second: native histograms of 40 buckets in protobuf,
  * classic ones under `convert_classic_histograms_to_nhcb`, and counters with exemplars. CPU is divided by the stored samples,
- * because a scrape may time out.
+ * because a scrape may time out. TORCHRING_BENCH_ROWS chooses among the keys of `loads`.
  */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { until } from '../../src/lib/base/testing/until.ts';
 import type { Figure } from '../figure.ts';
+import { hasRow } from '../peers/side_by_side.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
 import {
   classicHistograms,
@@ -46,7 +47,7 @@ const loads: Record<string, Load> = {
 };
 
 export default async function* scrapes(): AsyncGenerator<Figure> {
-  for (const [what, load] of Object.entries(loads)) yield* measure(what, load);
+  for (const [what, load] of Object.entries(loads)) if (hasRow(what)) yield* measure(what, load);
 }
 
 async function* measure(
