@@ -19,5 +19,5 @@ export {
 export { SampledResponse } from './read/samples.ts';
 export * from './settings.ts';
 export type { DecodedRemoteWrite, Relabeled } from './write_assembly.ts';
-export { writeHistogram as writeRemoteHistogram } from './write_histogram.ts';
+export { writeHistogramRow as writeRemoteHistogram } from './write_histogram.ts';
 export { admission, mayMergeSeries, type WriteRules } from './write_rules.ts';

@@ -1,17 +1,9 @@
 /** Samples that wait to be sent, from one WAL record or one read of the shard. */
-import type { BatchExemplar, FloatHistogram } from '../../lib/model/index.ts';
+import type { BatchExemplar, HistogramColumn, PackedHistograms } from '../../lib/model/index.ts';
 import type { Range } from './position.ts';
 import type { SeriesTable } from './series_table.ts';
 
 export type Exemplar = Omit<BatchExemplar, 'ref'>;
-
-/** Rarely used fields of an entry. */
-export interface Extras {
-  histogram?: FloatHistogram;
-  exemplars?: Exemplar[];
-  /** The entry only carries exemplars. */
-  hasNoSample?: true;
-}
 
 export interface Counts {
   samples: number;
@@ -21,15 +13,10 @@ export interface Counts {
 
 export const noCounts = (): Counts => ({ samples: 0, histograms: 0, exemplars: 0 });
 
-export function countEntry(counts: Counts, extras: Extras | undefined): void {
-  if (extras?.histogram !== undefined) counts.histograms++;
-  else if (extras?.hasNoSample !== true) counts.samples++;
-  counts.exemplars += extras?.exemplars?.length ?? 0;
-}
-
 /** Memory in units of one float sample. */
 const chunkWeight = 24;
-const extrasWeight = 20;
+const histogramWeight = 20;
+const exemplarWeight = 12;
 
 export class Chunk {
   readonly table: SeriesTable;
@@ -38,8 +25,11 @@ export class Chunk {
   /** Low and high half of each value, so that staleness markers keep their bits. */
   readonly words: Int32Array;
   startTimes: Float64Array | undefined;
-  extras: Map<number, Extras> | undefined;
+  histograms: PackedHistograms | HistogramColumn | undefined;
+  exemplars: (Exemplar[] | undefined)[] | undefined;
   count = 0;
+  /** Entries from this one on carry only exemplars. */
+  sampleCount = 0;
   /** Entries before this one need no more sending. */
   cursor = 0;
   /** When the shard accepted the record. Undefined for samples read from the shard, which are sorted by time. */
@@ -63,7 +53,8 @@ export class Chunk {
   }
 
   get weight(): number {
-    return chunkWeight + this.series.length + (this.extras?.size ?? 0) * extrasWeight;
+    const { histograms, exemplars } = this.tally(noCounts(), 0, this.count);
+    return chunkWeight + this.series.length + histograms * histogramWeight + exemplars * exemplarWeight;
   }
 
   /** Sets entry `at` to the sample `from` of a column of value halves. */
@@ -80,23 +71,24 @@ export class Chunk {
     this.startTimes[at] = startMs;
   }
 
-  extrasOf(at: number): Extras {
-    this.extras ??= new Map();
-    const extras = this.extras.get(at) ?? {};
-    this.extras.set(at, extras);
-    return extras;
-  }
-
   addExemplar(at: number, exemplar: Exemplar): void {
-    const extras = this.extrasOf(at);
-    extras.exemplars ??= [];
-    extras.exemplars.push(exemplar);
+    this.exemplars ??= new Array(this.series.length);
+    const earlier = this.exemplars[at];
+    if (earlier === undefined) this.exemplars[at] = [exemplar];
+    else earlier.push(exemplar);
   }
 
   /** Adds the entries in `[from, to)` to `counts`. */
-  tally(counts: Counts, from: number, to: number): void {
-    if (this.extras === undefined) counts.samples += to - from;
-    else for (let at = from; at < to; at++) countEntry(counts, this.extras.get(at));
+  tally(counts: Counts, from: number, to: number): Counts {
+    const { histograms, exemplars } = this;
+    if (histograms === undefined && exemplars === undefined) counts.samples += to - from;
+    else
+      for (let at = from; at < to; at++) {
+        if (histograms?.has(at) === true) counts.histograms++;
+        else if (at < this.sampleCount) counts.samples++;
+        counts.exemplars += exemplars?.[at]?.length ?? 0;
+      }
+    return counts;
   }
 }
 

@@ -7,10 +7,12 @@ import { Relabeler } from '../../collect/scrape/index.ts';
 import type { RemoteWriteConfig } from '../../formats/remote/index.ts';
 import type { Pace } from '../../lib/base/index.ts';
 import {
-  type FloatHistogram,
-  isCustomSchema,
+  HistogramColumn,
+  histogramAt,
   LabelsBuilder,
   lowerBound,
+  PackedHistograms,
+  RowBuilder,
   type SeriesColumns,
 } from '../../lib/model/index.ts';
 import { type ExemplarSeries, IdTable, type NewSeries, type SampleParts } from '../../storage/tsdb/index.ts';
@@ -27,6 +29,7 @@ export type OnDropped = (reason: string, counts: Counts) => void;
 const unknownSeries = -1;
 /** The table keeps ended series until it has this many, and twice as many as are active. */
 const tableSeriesMin = 20_000;
+const rowBuilder = new RowBuilder();
 
 export class ChunkBuilder {
   readonly #config: RemoteWriteConfig;
@@ -70,21 +73,24 @@ export class ChunkBuilder {
     this.#known.set(shard, known);
     this.#define(known, parts.newSeries);
     const { count, ids, times, histograms, startTimes } = parts;
-    const sendsHistograms = this.#isVersion2 || this.#config.sendNativeHistograms;
     const exemplars = this.#config.sendExemplars ? (parts.exemplars ?? []) : [];
     const chunk = new Chunk(this.#table, count + exemplars.length, range, nowMs);
     const words = wordsOf(parts.values);
+    const picks: number[] = [];
     for (let i = 0; i < count; i++) {
       const one = this.#seriesOf(known, ids[i] as number, series);
-      if (!sendsHistograms && histograms?.has(i) === true) continue;
-      const histogram = histograms?.at(i) ?? null;
-      if (!this.#isSent(one, histogram)) continue;
+      if (!this.#isSent(one, histograms, i)) continue;
       const at = chunk.count++;
       chunk.put(at, one, times[i] as number, words, i);
-      if (histogram !== null) chunk.extrasOf(at).histogram = histogram;
+      if (histograms !== undefined) picks.push(i);
       if (startTimes !== undefined) chunk.setStartTime(at, startTimes[i] as number);
     }
+    chunk.sampleCount = chunk.count;
     if (exemplars.length > 0) this.#attach(chunk, exemplars, (id) => this.#seriesOf(known, id, series));
+    const picked = histograms?.pick(picks);
+    // Copies the bytes, so that the queue does not retain those of the whole write.
+    if (picked !== undefined)
+      chunk.histograms = PackedHistograms.concat([picked, chunk.count - picks.length]);
     this.#reportDropped();
     return chunk;
   }
@@ -104,7 +110,7 @@ export class ChunkBuilder {
       series.push(one);
       for (let i = 0; i < timestamps.length; i++) {
         const timeMs = timestamps[i] as number;
-        if (this.#isSent(one, histograms?.at(i) ?? null)) places.set(timeMs, (places.get(timeMs) ?? 0) + 1);
+        if (this.#isSent(one, histograms, i)) places.set(timeMs, (places.get(timeMs) ?? 0) + 1);
       }
       if (pace.due) await pace.pause();
     }
@@ -112,6 +118,7 @@ export class ChunkBuilder {
     const count = countsToPlaces(places);
     const chunk = new Chunk(table, count, range);
     chunk.count = count;
+    chunk.sampleCount = count;
     const bySeries = new Map(exemplars.map((one) => [one.labels.key(), one.exemplars]));
     for (const [i, columns] of stored.entries()) {
       const own = bySeries.size === 0 ? undefined : bySeries.get(columns.labels.key());
@@ -133,15 +140,19 @@ export class ChunkBuilder {
     const bySample =
       exemplars && Map.groupBy(exemplars, (one) => lowerBound(timestamps, 0, length - 1, one.timestampMs));
     for (let i = 0; i < length; i++) {
-      const histogram = histograms?.at(i) ?? null;
-      if (histogram !== null && !this.#takesHistogram(histogram)) continue;
+      const isHistogram = histograms?.has(i) === true;
+      if (isHistogram && !this.#takesHistogram(histograms, i)) continue;
       const timeMs = timestamps[i] as number;
       const at = places.get(timeMs) as number;
       places.set(timeMs, at + 1);
       chunk.put(at, series, timeMs, words, i);
-      if (histogram !== null) chunk.extrasOf(at).histogram = histogram;
+      if (isHistogram) {
+        if (!(chunk.histograms instanceof HistogramColumn))
+          chunk.histograms = new HistogramColumn(chunk.count);
+        chunk.histograms.copy(at, histograms, i);
+      }
       if (startTimes !== undefined) chunk.setStartTime(at, startTimes[i] as number);
-      if (bySample?.has(i)) chunk.extrasOf(at).exemplars = bySample.get(i) ?? [];
+      if (bySample?.has(i)) for (const exemplar of bySample.get(i) ?? []) chunk.addExemplar(at, exemplar);
     }
   }
 
@@ -165,7 +176,6 @@ export class ChunkBuilder {
         const at = chunk.count++;
         chunk.series[at] = series;
         chunk.times[at] = exemplar.timestampMs;
-        chunk.extrasOf(at).hasNoSample = true;
         entries.set(series, at);
       }
       chunk.addExemplar(entries.get(series) as number, exemplar);
@@ -185,20 +195,23 @@ export class ChunkBuilder {
   }
 
   /** Counts what is dropped. */
-  #isSent(series: number, histogram: FloatHistogram | null): boolean {
-    if (histogram === null) {
+  #isSent(series: number, histograms: Chunk['histograms'], i: number): boolean {
+    if (histograms?.has(i) !== true) {
       if (series < 0) this.#relabeledAway.samples++;
       return series >= 0;
     }
     if (!this.#isVersion2 && !this.#config.sendNativeHistograms) return false;
     if (series < 0) this.#relabeledAway.histograms++;
-    else if (this.#takesHistogram(histogram)) return true;
+    else if (this.#takesHistogram(histograms, i)) return true;
     else this.#onDropped('nhcb_in_rw1_not_supported', { ...noCounts(), histograms: 1 });
     return false;
   }
 
-  #takesHistogram({ schema }: FloatHistogram): boolean {
-    return this.#isVersion2 || (this.#config.sendNativeHistograms && !isCustomSchema(schema));
+  #takesHistogram(histograms: Chunk['histograms'], i: number): boolean {
+    if (this.#isVersion2) return true;
+    return (
+      this.#config.sendNativeHistograms && !histogramAt(histograms, i, rowBuilder)?.layout.usesCustomBuckets
+    );
   }
 
   #reportDropped(): void {

@@ -2,16 +2,8 @@
 
 import { ProtoWriter, writeRemoteHistogram } from '../../formats/remote/index.ts';
 import { snappyCompress } from '../../lib/base/index.ts';
-import type { BatchMetadata } from '../../lib/model/index.ts';
-import {
-  type Chunk,
-  type Counts,
-  countEntry,
-  type Exemplar,
-  type Extras,
-  noCounts,
-  type Segment,
-} from './chunk.ts';
+import { type BatchMetadata, histogramAt, RowBuilder } from '../../lib/model/index.ts';
+import { type Chunk, type Counts, type Exemplar, noCounts, type Segment } from './chunk.ts';
 import { type SeriesTable, writeLabel } from './series_table.ts';
 
 export type Protocol = 1 | 2;
@@ -63,6 +55,7 @@ export class RequestEncoder {
   readonly #symbolWriter = new ProtoWriter();
   readonly #symbols = new Map<string, number>();
   readonly #pairSymbols = new WeakMap<SeriesTable, PairSymbols>();
+  readonly #rowBuilder = new RowBuilder();
   #stamp = 0;
   /** The encoded timestamp field, which consecutive samples mostly share. */
   readonly #time = new ProtoWriter();
@@ -77,13 +70,12 @@ export class RequestEncoder {
       const pairs = protocol === 2 ? this.#pairsOf(chunk.table) : undefined;
       for (let at = from; at < to; at++) {
         if (keep !== undefined && !keep(chunk, at)) continue;
-        const extras = chunk.extras?.get(at);
-        countEntry(counts, extras);
+        chunk.tally(counts, at, at + 1);
         const timeMs = chunk.times[at] as number;
         if (timeMs !== this.#timeMs) this.#setTime(timeMs);
         if (timeMs > newestMs) newestMs = timeMs;
-        if (pairs === undefined) this.#series1(chunk, at, extras);
-        else this.#series2(chunk, at, extras, pairs, describe);
+        if (pairs === undefined) this.#series1(chunk, at);
+        else this.#series2(chunk, at, pairs, describe);
       }
     }
     if (protocol === 1) return { body: snappyCompress(this.#writer.written), counts, newestMs };
@@ -122,12 +114,14 @@ export class RequestEncoder {
     this.#time.int64(timeMs);
   }
 
-  #series1(chunk: Chunk, at: number, extras: Extras | undefined): void {
+  #series1(chunk: Chunk, at: number): void {
     const writer = this.#writer;
     const { series, pairStarts, encoded } = chunk.table;
     const first = (chunk.series[at] as number) + 2;
+    const exemplars = chunk.exemplars?.[at];
+    const isPlainFloat = exemplars === undefined && chunk.histograms?.has(at) !== true;
     let start = 0;
-    if (extras === undefined) {
+    if (isPlainFloat) {
       // The size is known, so nothing has to move when the message ends.
       writer.varint(tags[1].series);
       writer.varint((series[first - 2] as number) + 11 + this.#time.length);
@@ -136,19 +130,13 @@ export class RequestEncoder {
       const pair = series[i] as number;
       writer.copy(encoded, pairStarts[pair] as number, pairStarts[pair + 1] as number);
     }
-    this.#value(1, chunk, at, extras, 0);
-    if (extras === undefined) return;
-    for (const exemplar of extras.exemplars ?? []) this.#exemplar(1, exemplar);
+    this.#value(1, chunk, at, 0);
+    if (isPlainFloat) return;
+    for (const exemplar of exemplars ?? []) this.#exemplar(1, exemplar);
     writer.close(start);
   }
 
-  #series2(
-    chunk: Chunk,
-    at: number,
-    extras: Extras | undefined,
-    pairs: PairSymbols,
-    describe?: Describe,
-  ): void {
+  #series2(chunk: Chunk, at: number, pairs: PairSymbols, describe?: Describe): void {
     const writer = this.#writer;
     const { table } = chunk;
     const first = (chunk.series[at] as number) + 2;
@@ -166,19 +154,21 @@ export class RequestEncoder {
     }
     writer.close(labels);
     const startMs = chunk.startTimes?.[at] ?? 0;
-    this.#value(2, chunk, at, extras, startMs);
-    if (extras?.exemplars !== undefined) for (const exemplar of extras.exemplars) this.#exemplar(2, exemplar);
+    this.#value(2, chunk, at, startMs);
+    const exemplars = chunk.exemplars?.[at];
+    if (exemplars !== undefined) for (const exemplar of exemplars) this.#exemplar(2, exemplar);
     if (describe !== undefined) this.#describe2(table, first - 2, describe);
     this.#startTime(startTags.series, startMs);
     writer.close(start);
   }
 
-  #value(protocol: Protocol, chunk: Chunk, at: number, extras: Extras | undefined, startMs: number): void {
-    if (extras?.hasNoSample === true) return;
+  #value(protocol: Protocol, chunk: Chunk, at: number, startMs: number): void {
+    if (at >= chunk.sampleCount) return;
     const writer = this.#writer;
-    if (extras?.histogram !== undefined) {
+    const histogram = histogramAt(chunk.histograms, at, this.#rowBuilder);
+    if (histogram !== null) {
       const start = writer.open(tags[protocol].histogram);
-      writeRemoteHistogram(writer, this.#timeMs, extras.histogram);
+      writeRemoteHistogram(writer, this.#timeMs, histogram);
       this.#startTime(startTags.histogram, startMs);
       writer.close(start);
       return;

@@ -81,6 +81,54 @@ for (const protocol of [1, 2]) {
   }
 }
 
+for (const protocol of [1, 2]) {
+  test(`${protocol}.0 keeps histograms and exemplars with their series when others are dropped`, async (context) => {
+    const receiver = await TestReceiver.start(context);
+    const config = writeConfig(receiver.url, {
+      send_exemplars: true,
+      send_native_histograms: true,
+      write_relabel_configs: [{ source_labels: ['__name__'], regex: 'dropped', action: 'drop' }],
+      ...(protocol === 2 && version2),
+    });
+    const node = (await TestNode.start(context, config)).own();
+    const timeMs = Date.now();
+    await node.append(one('idle', timeMs));
+    await node.writer.flush();
+    const builder = new WriteBatchBuilder();
+    const named = (name: string) => Labels.fromRecord({ __name__: name });
+    builder.addHistogram(named('dropped'), timeMs, new FloatHistogram({ sum: 1 }));
+    builder.addHistogram(named('custom'), timeMs, new FloatHistogram({ sum: 2, schema: -53 }));
+    builder.add(named('float'), timeMs, 3);
+    builder.addHistogram(named('native'), timeMs, new FloatHistogram({ sum: 4 }));
+    for (const [value, name] of ['dropped', 'idle', 'native', 'idle', 'native'].entries())
+      builder.addExemplar(named(name), {
+        labels: Labels.fromRecord({ id: `t${value}` }),
+        value,
+        timestampMs: timeMs,
+      });
+    await node.append(builder.finish());
+    await node.writer.flush();
+    const decoder = new (protocol === 1 ? RemoteWriteDecoder : RemoteWrite2Decoder)({
+      sizeMax: 1 << 20,
+      hashSeed: 1,
+    });
+    const { batch } = decoder.decode(receiver.requests.at(-1)?.body ?? assert.fail());
+    assert.deepEqual(
+      Array.from(
+        batch.refs,
+        (ref, i) => `${batch.series.at(ref)} ${batch.histograms?.at(i)?.sum ?? batch.values[i]}`,
+      ),
+      [...(protocol === 2 ? ['custom 2'] : []), 'float 3', 'native 4'],
+    );
+    assert.deepEqual(
+      batch.exemplars?.map(({ ref, labels }) => `${batch.series.at(ref)} ${labels.get('id')}`),
+      ['native t2', 'native t4', 'idle t1', 'idle t3'],
+    );
+    const sent = ['samples', 'histograms', 'exemplars'].map((kind) => node.metric(`${kind}_total`));
+    assert.deepEqual(await Promise.all(sent), [2, protocol === 2 ? 2 : 1, 4]);
+  });
+}
+
 test('external labels fill in, relabeling sees them, and 1.0 sends no histograms or exemplars by default', async (context) => {
   const receiver = await TestReceiver.start(context);
   const rules = [{ source_labels: ['__name__', 'site'], regex: '(gone|jobs_total);a', action: 'drop' }];
