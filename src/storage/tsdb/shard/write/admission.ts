@@ -403,13 +403,17 @@ export class Admission {
   }
 
   #isThere({ shard }: AdmitPlace, batch: WriteBatch, refs: Int32Array, i: number): boolean {
-    const series = batch.refs[i] as number;
-    let ref = refs[series] as number;
-    if (ref < 0 || !this.#head.isOf(ref, shard))
-      ref = this.#head.find(shard, batch.series.at(series) as Labels);
+    const ref = this.#find(shard, batch, refs, batch.refs[i] as number);
     return (
       ref >= 0 && this.#head.holds(ref, batch.timestamps[i] as number, batch.values, i, batch.histograms)
     );
+  }
+
+  /** The reference of a series of the batch, or -1 if the head does not have it. */
+  #find(shard: number, batch: WriteBatch, refs: Int32Array, series: number): number {
+    const known = refs[series] as number;
+    if (known >= 0 && this.#head.isOf(known, shard)) return known;
+    return this.#head.find(shard, batch.series.at(series) as Labels);
   }
 
   /** Creates a series of the batch if need be. */
@@ -483,9 +487,8 @@ export class Admission {
   ): void {
     for (const exemplar of batch.exemplars ?? []) {
       if (!checksNewSeries) this.#resolve(place.shard, batch, refs, exemplar.ref);
-      const ref = refs[exemplar.ref] as number;
-      const isThere = ref >= 0 && this.#head.isOf(ref, place.shard);
-      const id = !isThere ? 0 : merge ? this.#idOf(place, ref, batch, exemplar.ref) : this.#head.idOf(ref);
+      const ref = this.#find(place.shard, batch, refs, exemplar.ref);
+      const id = ref < 0 ? 0 : merge ? this.#idOf(place, ref, batch, exemplar.ref) : this.#head.idOf(ref);
       if (id === 0) {
         outcome.exemplarsRefused++;
         continue;
