@@ -203,4 +203,10 @@ export const testedMutations: readonly Mutation[] = [
       'wrong clock',
     ],
   ),
+  ...noticedBy('regression', 'src/storage/tsdb/retention/downsample.test.ts', [
+    'a late sample stays beside its summary',
+    'storage/tsdb/retention/downsample',
+    ') > resolutionMs',
+    ') >= resolutionMs',
+  ]),
 ];

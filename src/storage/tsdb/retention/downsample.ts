@@ -1,6 +1,6 @@
 /**
  * Replaces the samples of a series by one point for each interval. The result for a day depends on that day's samples
- * alone, so replicas get the same whatever their blocks are. Points that are coarse enough already stay as they are.
+ * alone, so replicas get the same whatever their blocks are. Points of a coarser resolution stay as they are.
  */
 import {
   followsPrevious,
@@ -25,7 +25,7 @@ export function downsample(points: Points, resolutionMs: number, beforeMs: numbe
   const { times, summaries } = points;
   const isAlone = (i: number): boolean =>
     (times[i] as number) >= beforeMs ||
-    summaryAt(summaries, i, Summary.ResolutionMs) >= resolutionMs ||
+    summaryAt(summaries, i, Summary.ResolutionMs) > resolutionMs ||
     !continuesRun(points, i);
   // The last point of each group.
   const lasts: number[] = [];
