@@ -39,6 +39,11 @@ export class ProtoWriter {
 
   /** An unsigned integer up to 2^53; a tag, too. */
   varint(value: number): void {
+    if (value < 0x80 && this.#length < this.#bytes.length) this.#bytes[this.#length++] = value;
+    else this.#anyVarint(value);
+  }
+
+  #anyVarint(value: number): void {
     this.#ensure(varintBytesMax);
     let rest = value;
     for (; rest >= 0x1000_0000; rest = Math.floor(rest / 0x80)) {

@@ -60,6 +60,9 @@ export class RequestEncoder {
   /** The encoded timestamp field, which consecutive samples mostly share. */
   readonly #time = new ProtoWriter();
   #timeMs = Number.NaN;
+  /** The encoded metadata field, which consecutive series of one metric share. */
+  readonly #metadata = new ProtoWriter();
+  #describedMetric: string | undefined;
 
   encode(protocol: Protocol, segments: readonly Segment[], keep?: Keep, describe?: Describe): EncodedRequest {
     this.#begin();
@@ -104,6 +107,7 @@ export class RequestEncoder {
     this.#symbolWriter.reset();
     this.#symbols.clear();
     this.#stamp++;
+    this.#describedMetric = undefined;
     this.#symbol('');
   }
 
@@ -205,15 +209,22 @@ export class RequestEncoder {
 
   /** A receiver may replace `__type__` and `__unit__` by the metadata, which would merge series that differ only in them. */
   #describe2(table: SeriesTable, series: number, describe: Describe): void {
-    const family = describe(table.label(series));
+    const metric = table.label(series);
     const type = table.hasTypeLabels ? table.label(series, '__type__') : '';
     const unit = table.hasTypeLabels ? table.label(series, '__unit__') : '';
-    if (type !== '' || unit !== '') this.#metadata2(type, family?.help ?? '', unit);
-    else if (family !== undefined) this.#metadata2(family.type, family.help, family.unit);
+    const hasOwn = type !== '' || unit !== '';
+    if (hasOwn || metric !== this.#describedMetric) {
+      const family = describe(metric);
+      this.#describedMetric = hasOwn ? undefined : metric;
+      this.#metadata.reset();
+      if (hasOwn) this.#metadata2(type, family?.help ?? '', unit);
+      else if (family !== undefined) this.#metadata2(family.type, family.help, family.unit);
+    }
+    this.#writer.copy(this.#metadata, 0, this.#metadata.length);
   }
 
   #metadata2(type: string, help: string, unit: string): void {
-    const writer = this.#writer;
+    const writer = this.#metadata;
     const start = writer.open(tags[2].metadata);
     writer.varint(0x08);
     writer.varint(typeNumber(type));

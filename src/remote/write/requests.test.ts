@@ -353,3 +353,25 @@ test('series that differ only in their type or unit label stay apart at a receiv
   const { batch } = decoder.decode(receiver.requests.at(-1)?.body ?? assert.fail());
   assert.deepEqual(Array.from(batch.series, String).sort(), Array.from(sent.series, String));
 });
+
+test('2.0 describes each series by its own metric, in every request', async (context) => {
+  const receiver = await TestReceiver.start(context);
+  const node = (await TestNode.start(context, writeConfig(receiver.url, version2))).own();
+  for (const metric of ['a', 'b'])
+    node.metadata.set(metric, { metric, type: 'gauge', help: `About ${metric}`, unit: '' });
+  for (const names of [
+    ['a', 'a', 'none', 'b'],
+    ['b', 'a'],
+  ]) {
+    await node.append(
+      batchOf(...names.map((name, i) => [{ __name__: name, i: `${names}${i}` }, Date.now(), 1] as const)),
+    );
+    await node.writer.flush();
+    const { body } = receiver.requests.at(-1) ?? assert.fail();
+    const { symbols, timeseries } = fromBinary(RequestSchema, snappyUncompress(body, 1 << 20));
+    assert.deepEqual(
+      timeseries.map(({ metadata }) => symbols[metadata?.helpRef ?? 0]),
+      names.map((name) => (name === 'none' ? '' : `About ${name}`)),
+    );
+  }
+});
