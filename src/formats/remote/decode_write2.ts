@@ -94,7 +94,7 @@ export class RemoteWrite2Decoder {
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
     if (this.#assembly.isCacheObsolete || this.#symbols.isFull) this.#forget();
     this.#assembly.begin();
-    this.#symbols.beginRequest();
+    this.#symbols.beginRequest(bytes);
     this.#reader = new ProtoReader(bytes);
     // Fields may come in any order, and every series needs the symbols.
     this.#eachField(requestSymbol, (end) => this.#symbols.read(this.#reader, end));
@@ -275,27 +275,33 @@ export class RemoteWrite2Decoder {
   #readExemplar(end: number): void {
     this.#assembly.countObject();
     const reader = this.#reader;
-    const numbers: number[] = [];
-    const add = (within: number): void => {
-      reader.varint64(within);
-      if (numbers.length < seriesRefsMax)
-        numbers.push(reader.high === 0 ? this.#symbols.number(reader.low) : -1);
-    };
+    const texts: string[] = [];
+    let isValid = true;
     let value = 0;
     let timestampMs = 0;
     while (reader.at < end) {
       const tag = reader.tag(end);
       if (tag === exemplarLabelRefs)
-        for (const listEnd = reader.window(end); reader.at < listEnd; ) add(listEnd);
-      else if (tag === exemplarLabelRef) add(end);
+        for (const listEnd = reader.window(end); reader.at < listEnd; )
+          isValid = this.#readExemplarText(listEnd, texts) && isValid;
+      else if (tag === exemplarLabelRef) isValid = this.#readExemplarText(end, texts) && isValid;
       else if (tag === exemplarValue) value = reader.float(end);
       else if (tag === exemplarTimestamp) timestampMs = reader.integer(end);
       else reader.skipUnknown(tag, end, knownFields.exemplar);
     }
-    if (numbers.includes(-1)) return;
-    const { flat, fault } = this.#labelsOf(numbers, undefined);
-    const labels = fault === undefined ? exemplarLabels(flat) : undefined;
+    const labels = isValid && texts.length % 2 === 0 ? exemplarLabels(texts) : undefined;
     if (labels !== undefined) this.#assembly.addExemplar({ labels, value, timestampMs });
+  }
+
+  /** Appends the next name or value to `texts`, and returns whether it is valid. */
+  #readExemplarText(end: number, texts: string[]): boolean {
+    const text = this.#symbols.uncachedText(this.#reader.unsigned(end));
+    if (text === undefined || texts.length === seriesRefsMax) return false;
+    const isName = texts.length % 2 === 0;
+    // A label without a value is absent, and does not count towards the length limit.
+    if (text === '' && !isName) texts.pop();
+    else texts.push(text);
+    return text !== '' || !isName;
   }
 
   #readMetadata(end: number): void {

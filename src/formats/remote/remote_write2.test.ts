@@ -283,3 +283,21 @@ test('where it is wanted, type and unit become labels and tell series apart', ()
       'm{__unit__="bytes"}',
     ]);
 });
+
+test('the labels of an exemplar are those of its own request, and invalid ones drop only the exemplar', () => {
+  const decoder = new RemoteWrite2Decoder(options);
+  const valid = [[3, 4], [3, 4, 2, 2], [5, 0, 3, 4], []];
+  const invalid = [[3], [0, 4], [0, 0], [3, 4, 3, 2], [3, 5], [3, 6], [3, 7]];
+  const exemplars = [...invalid, ...valid].map((labelsRefs) => ({ labelsRefs }));
+  for (const id of ['first', 'zwölf']) {
+    const bytes = request(
+      ['', '__name__', 'a', 'id', id, 'x'.repeat(129), '~'],
+      [{ labelsRefs: [1, 2], exemplars }],
+    );
+    bytes[bytes.indexOf(0x7e)] = 0xff;
+    assert.deepEqual(
+      decoder.decodeRequest(bytes).batch.exemplars?.map(({ labels }) => labels.flat),
+      [['id', id], ['a', 'a', 'id', id], ['id', id], []],
+    );
+  }
+});

@@ -20,6 +20,7 @@ import {
 } from './ascii.ts';
 import { inKnownWords } from './complaint.ts';
 import { CreatedTimes, hasStartTimes, isCreatedName } from './created.ts';
+import { ExemplarTexts } from './exemplar_texts.ts';
 import { parseFloatBytes } from './number.ts';
 import { parseBraces, parseSeries, resolveSeries, type SeriesDialect, seriesEnd } from './series.ts';
 import {
@@ -61,6 +62,7 @@ export class OpenMetricsReader implements ExpositionReader {
   readonly #exemplarNumbers = new Float64Array(2);
   readonly #scratch = new Float64Array(1);
   #exemplarPairs: readonly string[] = [];
+  readonly #exemplarTexts: ExemplarTexts;
   readonly #options: ExpositionOptions;
   readonly #family = { type: '', unit: '' };
   readonly #isPlain: boolean;
@@ -73,6 +75,7 @@ export class OpenMetricsReader implements ExpositionReader {
   constructor(body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) {
     this.#body = body;
     this.#sink = sink;
+    this.#exemplarTexts = new ExemplarTexts(body, sink);
     this.#options = options;
     this.#isPlain = !options.startTimes && !options.typeAndUnitLabels;
     this.#created = new CreatedTimes(dialect, sink);
@@ -131,8 +134,8 @@ export class OpenMetricsReader implements ExpositionReader {
     this.samples++;
     this.#sink.sample(id, numbers);
     if (hasExemplar) {
-      const [value = 0, timestampMs = Number.NaN] = this.#exemplarNumbers;
-      this.#sink.exemplar(this.#exemplarPairs, value, timestampMs);
+      const own = this.#exemplarNumbers;
+      this.#sink.exemplar(this.#exemplarPairs, own[0] as number, own[1] as number);
     }
     return next + 1;
   }
@@ -176,7 +179,7 @@ export class OpenMetricsReader implements ExpositionReader {
     if (body[at + 1] !== hash || body[at + 2] !== space || body[at + 3] !== braceOpen) {
       throw expositionError(body, at, 'expected timestamp or new record');
     }
-    const braces = parseBraces(body, at + 4, dialect, this.#sink);
+    const braces = parseBraces(body, at + 4, dialect, this.#exemplarTexts);
     if (braces.quotedName !== undefined) throw expositionError(body, at, 'expected label name');
     const valueEnd = tokenEnd(body, braces.end);
     this.#float(braces.end, valueEnd, 'expected value after exemplar labels', numbers);

@@ -6,6 +6,7 @@
 import { decodeUtf8, isValidMetricName } from '../../../lib/model/index.ts';
 import { ExpositionError } from '../errors.ts';
 import { backslash } from './ascii.ts';
+import { ExemplarTexts } from './exemplar_texts.ts';
 import { formatOpenMetricsFloat } from './number.ts';
 import { ProtoCursor } from './proto_cursor.ts';
 import { readExemplar, readLabelPair } from './proto_exemplar.ts';
@@ -50,6 +51,7 @@ export class ProtobufReader implements ExpositionReader {
   samples = 0;
   exemplars = 0;
   readonly #cursor: ProtoCursor;
+  readonly #exemplarTexts: ExemplarTexts;
   readonly #sink: ExpositionSink;
   readonly #options: ExpositionOptions;
   readonly #numbers = new Float64Array(SampleNumber.count);
@@ -70,6 +72,7 @@ export class ProtobufReader implements ExpositionReader {
   constructor(body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) {
     this.#cursor = new ProtoCursor(body);
     this.#sink = sink;
+    this.#exemplarTexts = new ExemplarTexts(body, sink);
     this.#options = options;
   }
 
@@ -258,7 +261,7 @@ export class ProtobufReader implements ExpositionReader {
 
   #exemplar(start: number, end: number, isTimeNeeded: boolean): void {
     if (end === start) return;
-    const { pairs, value, timestampMs } = readExemplar(this.#cursor, start, end, this.#sink);
+    const { pairs, value, timestampMs } = readExemplar(this.#cursor, start, end, this.#exemplarTexts);
     if (isTimeNeeded && Number.isNaN(timestampMs)) return;
     this.exemplars++;
     this.#sink.exemplar(pairs, value, timestampMs);

@@ -180,9 +180,8 @@ export function parseBraces(body: Uint8Array, at: number, dialect: SeriesDialect
 function quotedEnd(body: Uint8Array, at: number, dialect: SeriesDialect): number {
   const close = closingQuote(body, at);
   if (close < 0) throw expositionError(body, at, 'unterminated quoted string');
-  if (!dialect.lineFeeds && body.subarray(at, close).includes(lineFeed)) {
-    throw expositionError(body, at, 'unterminated quoted string');
-  }
+  for (let i = at; i < close && !dialect.lineFeeds; i++)
+    if (body[i] === lineFeed) throw expositionError(body, at, 'unterminated quoted string');
   return close + 1;
 }
 

@@ -109,3 +109,12 @@ test('labels of more than 128 characters are refused, whatever their bytes', () 
   assert.equal(ring.add(1, Labels.empty, one(129)), ExemplarVerdict.tooLong);
   assert.equal(new ExemplarRing(0).add(1, Labels.empty, one(9)), ExemplarVerdict.disabled);
 });
+
+test('series with the same fingerprint stay apart when one is evicted and one moves', () => {
+  const ring = new ExemplarRing(2);
+  for (const { flat } of sets) ring.add(1, Labels.withFingerprint(flat, 7), exemplar(1, 1));
+  const jobs = (shard: number) => ring.select(shard, [[]], 0, 9).map(({ labels }) => labels.get('job'));
+  assert.deepEqual(jobs(1), ['b', 'c']);
+  ring.divide(1, 2, (labels) => labels.get('job') === 'b');
+  assert.deepEqual([jobs(1), jobs(2)], [['c'], ['b']]);
+});

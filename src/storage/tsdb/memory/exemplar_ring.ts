@@ -36,7 +36,6 @@ export type ExemplarVerdict = (typeof ExemplarVerdict)[keyof typeof ExemplarVerd
 
 interface Series {
   shard: number;
-  readonly key: string;
   readonly labels: Labels;
   oldest: Entry | undefined;
   newest: Entry | undefined;
@@ -60,7 +59,8 @@ export class ExemplarRing {
   #entries: Entry[] = [];
   /** Where the next one goes once the ring is full: the place of the oldest. */
   #next = 0;
-  readonly #shards = new Map<number, Map<string, Series>>();
+  /** Each shard's series by the fingerprint of their labels. */
+  readonly #shards = new Map<number, Map<number, Series[]>>();
   readonly #metrics: ExemplarMetrics | undefined;
   /** This ring's contribution to the gauges. */
   #told = { count: 0, series: 0, max: 0 };
@@ -81,15 +81,17 @@ export class ExemplarRing {
   add(shard: number, seriesLabels: Labels, exemplar: StoredExemplar): ExemplarVerdict {
     if (this.#entriesMax === 0) return ExemplarVerdict.disabled;
     if (isExemplarTooLong(exemplar.labels.flat)) return ExemplarVerdict.tooLong;
-    const key = seriesLabels.key();
-    const known = this.#shards.get(shard)?.get(key);
+    const known = this.#find(shard, seriesLabels);
     const verdict = known === undefined ? ExemplarVerdict.ok : this.#judge(known, exemplar);
     if (verdict === ExemplarVerdict.outOfOrder) this.#metrics?.outOfOrder.inc();
     if (verdict !== ExemplarVerdict.ok) return verdict;
     const isFull = this.#entries.length === this.#entriesMax;
     if (isFull) this.#unlink(this.#entries[this.#next] as Entry);
     // A series is closed when its last entry is unlinked.
-    const series = known?.oldest === undefined ? this.#open(shard, key, seriesLabels) : known;
+    const series =
+      known?.oldest === undefined
+        ? this.#open({ shard, labels: seriesLabels, oldest: undefined, newest: undefined })
+        : known;
     const entry = entryOf(series, exemplar, isFull ? this.#entries[this.#next] : undefined);
     link(entry);
     if (isFull) {
@@ -109,7 +111,7 @@ export class ExemplarRing {
     toMs: number,
   ): SeriesExemplars[] {
     const response: SeriesExemplars[] = [];
-    for (const { labels, oldest } of this.#shards.get(shard)?.values() ?? []) {
+    for (const { labels, oldest } of this.#seriesOf(shard)) {
       if (!anyOf.some((matchers) => matchesAll(matchers, labels))) continue;
       const exemplars: StoredExemplar[] = [];
       for (let entry = oldest; entry !== undefined; entry = entry.newer) {
@@ -132,20 +134,17 @@ export class ExemplarRing {
 
   /** Moves the series of `parent` that `isMoved` selects to `child`. */
   divide(parent: number, child: number, isMoved: (labels: Labels) => boolean): void {
-    const kept = this.#shards.get(parent);
-    for (const [key, series] of kept ?? []) {
+    for (const series of this.#seriesOf(parent)) {
       if (!isMoved(series.labels)) continue;
-      kept?.delete(key);
+      this.#close(series);
       series.shard = child;
-      this.#shards.set(child, (this.#shards.get(child) ?? new Map()).set(key, series));
+      this.#open(series);
     }
   }
 
   dropShard(shard: number): void {
-    const dropped = this.#shards.get(shard);
-    if (dropped === undefined) return;
-    this.#shards.delete(shard);
-    this.#seriesCount -= dropped.size;
+    this.#seriesCount -= this.#seriesOf(shard).length;
+    if (!this.#shards.delete(shard)) return;
     this.#refill(this.#inOrder().filter(({ series }) => series.shard !== shard));
   }
 
@@ -165,19 +164,32 @@ export class ExemplarRing {
     return before?.timestampMs === timestampMs ? ExemplarVerdict.duplicate : ExemplarVerdict.ok;
   }
 
-  #open(shard: number, key: string, labels: Labels): Series {
-    let ofShard = this.#shards.get(shard);
-    if (ofShard === undefined) {
-      ofShard = new Map();
-      this.#shards.set(shard, ofShard);
-    }
-    let series = ofShard.get(key);
-    if (series === undefined) {
-      series = { shard, key, labels, oldest: undefined, newest: undefined };
-      ofShard.set(key, series);
-      this.#seriesCount++;
-    }
+  #seriesOf(shard: number): Series[] {
+    return [...(this.#shards.get(shard)?.values() ?? [])].flat();
+  }
+
+  #find(shard: number, labels: Labels): Series | undefined {
+    const alike = this.#shards.get(shard)?.get(labels.fingerprint());
+    return alike?.find((series) => series.labels.equals(labels));
+  }
+
+  #open(series: Series): Series {
+    const ofShard = this.#shards.get(series.shard) ?? new Map<number, Series[]>();
+    const fingerprint = series.labels.fingerprint();
+    ofShard.set(fingerprint, ofShard.get(fingerprint)?.concat(series) ?? [series]);
+    this.#shards.set(series.shard, ofShard);
+    this.#seriesCount++;
     return series;
+  }
+
+  #close(series: Series): void {
+    const ofShard = this.#shards.get(series.shard) as Map<number, Series[]>;
+    const fingerprint = series.labels.fingerprint();
+    const others = (ofShard.get(fingerprint) as Series[]).filter((other) => other !== series);
+    if (others.length > 0) ofShard.set(fingerprint, others);
+    else ofShard.delete(fingerprint);
+    if (ofShard.size === 0) this.#shards.delete(series.shard);
+    this.#seriesCount--;
   }
 
   #unlink({ series, older, newer }: Entry): void {
@@ -185,10 +197,7 @@ export class ExemplarRing {
     else older.newer = newer;
     if (newer === undefined) series.newest = older;
     else newer.older = older;
-    if (series.oldest !== undefined) return;
-    const ofShard = this.#shards.get(series.shard);
-    if (ofShard?.delete(series.key) === true) this.#seriesCount--;
-    if (ofShard?.size === 0) this.#shards.delete(series.shard);
+    if (series.oldest === undefined) this.#close(series);
   }
 
   /** Entries in the order in which they came. */
