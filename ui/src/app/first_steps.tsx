@@ -36,7 +36,8 @@ function useLacksReceiver(): boolean {
 
 function Steps({ flags, onHide }: { flags: Record<string, string>; onHide: () => void }) {
   const isLocal = flags['cluster.name'] === 'local';
-  const builtInJobs = isLocal ? ['torchring', 'node'] : ['torchring'];
+  const unbroken = { whiteSpace: 'nowrap' } as const;
+const builtInJobs = isLocal ? ['torchring', 'node'] : ['torchring'];
   const jobs = useApi<string[]>('label/job/values', { limit: 3, ...uncounted }, { refreshMs }).data?.data;
   const lacksTarget = jobs?.every((job) => builtInJobs.includes(job));
   const lacksReceiver = useLacksReceiver();
@@ -45,7 +46,7 @@ function Steps({ flags, onHide }: { flags: Record<string, string>; onHide: () =>
   const otherwise = (flag: string) =>
     isLocal ? (
       <>
-        , or start with <code>{flag}</code>.
+        , or start with <code style={unbroken}>{flag}</code>.
       </>
     ) : (
       ', and reload.'
@@ -79,7 +80,7 @@ function Steps({ flags, onHide }: { flags: Record<string, string>; onHide: () =>
               </>
             ) : (
               <>
-                Start with <code>{isLocal ? '--notify=URL' : '--alertmanager.config.file'}</code>.
+                Start with <code style={unbroken}>{isLocal ? '--notify=URL' : '--alertmanager.config.file'}</code>.
               </>
             )}
           </p>

@@ -47,7 +47,7 @@ export function TimePicker({ range }: { range: TimeRange }) {
     setRange(period.startMs + startByMs - beyondMs, period.endMs + endByMs - beyondMs);
   };
   return (
-    <Group gap={4} wrap="nowrap" className="time-picker">
+    <Group gap={4} className="time-picker">
       <IconButton label="Earlier" icon={ChevronLeft} onClick={() => move(-half, -half)} />
       <Dropdown lead={<Clock />} label={rangeText(from, to, zone)}>
         {(close) => (
