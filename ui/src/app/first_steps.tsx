@@ -37,7 +37,7 @@ function useLacksReceiver(): boolean {
 function Steps({ flags, onHide }: { flags: Record<string, string>; onHide: () => void }) {
   const isLocal = flags['cluster.name'] === 'local';
   const unbroken = { whiteSpace: 'nowrap' } as const;
-const builtInJobs = isLocal ? ['torchring', 'node'] : ['torchring'];
+  const builtInJobs = isLocal ? ['torchring', 'node'] : ['torchring'];
   const jobs = useApi<string[]>('label/job/values', { limit: 3, ...uncounted }, { refreshMs }).data?.data;
   const lacksTarget = jobs?.every((job) => builtInJobs.includes(job));
   const lacksReceiver = useLacksReceiver();
@@ -80,7 +80,8 @@ const builtInJobs = isLocal ? ['torchring', 'node'] : ['torchring'];
               </>
             ) : (
               <>
-                Start with <code style={unbroken}>{isLocal ? '--notify=URL' : '--alertmanager.config.file'}</code>.
+                Start with{' '}
+                <code style={unbroken}>{isLocal ? '--notify=URL' : '--alertmanager.config.file'}</code>.
               </>
             )}
           </p>

@@ -65,6 +65,11 @@ test("one sender's staleness marker or failed scrape does not end what the other
   assert.equal(play('a0:1 b5:1 a15:1 a30:1 a45:1 a60:0', up).text(), '0:1 15:1 30:1 45:1 60:0');
 });
 
+test('while the interval is unknown, the standby takes over with its second sample', () => {
+  assert.equal(play('a0:0 b40:40').text(), '0:0');
+  assert.equal(play('a0:0 b40:40 b55:55').text(), '0:0 40:40 55:55');
+});
+
 test('a real counter reset at a switch is kept', () => {
   assert.equal(play('a0:100 b5:105 a15:115 b20:2 b35:17').text(), '0:100 15:115 20:2 35:17');
 });

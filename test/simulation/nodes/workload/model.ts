@@ -8,7 +8,7 @@
  */
 import type { Labels } from '../../../../src/lib/model/index.ts';
 import type { Deletion, Operation, Point, Read, Sample, Traits } from './facts.ts';
-import { leastOfPair, standInsOfPair } from './pair_bounds.ts';
+import { leastOfPair, pairIntervalMs, standInsOfPair } from './pair_bounds.ts';
 
 const lookbackMs = 300_000;
 
@@ -43,6 +43,7 @@ export class ModelSeries {
     if (read.mayLack?.(this.labels, timeMs) || (expiry?.policy !== undefined && timeMs < expiry.beforeMs))
       return false;
     if (value === 'stale' && !(read.hasMarkers && this.#endsSeries(timeMs))) return false;
+    if (this.#mayAwaitNext(timeMs, read)) return false;
     const deletedMs = Math.max(
       lostMs,
       ...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs),
@@ -97,6 +98,20 @@ export class ModelSeries {
         least += part;
     }
     return total >= least && total <= most ? undefined : `has a ${kind} of ${total}, not ${least} to ${most}`;
+  }
+
+  /**
+   * A standby takes over with its second sample. One suffices only if the owner knows the interval, which a new owner
+   * learns from the stored samples, unless they are deleted.
+   */
+  #mayAwaitNext(timeMs: number, read: Read): boolean {
+    if (this.traits.coversMs === undefined || !this.deletions.some(({ fromMs }) => fromMs < timeMs))
+      return false;
+    const isOwnNext = (one: Sample): boolean =>
+      one.timeMs > timeMs &&
+      (one.timeMs - timeMs) % pairIntervalMs === 0 &&
+      one.writes.some((write) => precedes(write, read));
+    return !this.samples.has(timeMs - pairIntervalMs) && !this.samples.values().some(isOwnNext);
   }
 
   /** Whether a staleness marker of that time hides a sample that was sent before it. Otherwise it need not be stored. */

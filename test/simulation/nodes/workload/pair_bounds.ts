@@ -7,6 +7,7 @@ interface Pair {
   isRequired(sample: Sample, read: Read): boolean;
 }
 
+export const pairIntervalMs = 4_000;
 /** Once a sample is no longer held, a stored one is within this distance: 0.75 of the pairs' interval. */
 const settledReachMs = 3_000;
 /** By then the owner has stored or dropped a held sample, even if it is a new owner and both senders are silent. */

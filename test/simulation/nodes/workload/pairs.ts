@@ -1,11 +1,12 @@
 /** Two senders scrape the same counters at different offsets. Each may fail a scrape, fall silent, or send a backlog. */
+
 import type { Clients } from './clients.ts';
 import { minuteMs } from './features.ts';
 import type { ModelSeries } from './model.ts';
+import { pairIntervalMs as intervalMs } from './pair_bounds.ts';
 import { type Entry, store } from './requests.ts';
 import { mayHaveLostTrack } from './senders.ts';
 
-const intervalMs = 4_000;
 /** A standby takes over when it is this far ahead. */
 const coversMs = 7_000;
 /** The owner stores a held staleness marker once both senders have been silent for this long. */
