@@ -14,5 +14,6 @@ export interface RemoteStorageSettings {
   readonly read: readonly RemoteReadConfig[];
   readonly externalLabels: Readonly<Record<string, string>>;
   readonly nameScheme: NameScheme;
+  readonly typeAndUnitLabels: boolean;
   readonly agent: AgentSettings | undefined;
 }

@@ -42,6 +42,7 @@ export class RemoteStorage implements OutsideWork {
     if (write.length > 0)
       this.#writer ??= new RemoteWriter({
         ...this.#deps,
+        typeAndUnitLabels: settings.typeAndUnitLabels,
         metadata: () => this.#metadata(),
         heartbeats: () => heartbeatsIn(this.#deps.hosted),
       });

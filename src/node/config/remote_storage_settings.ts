@@ -6,13 +6,14 @@ import type { PrometheusConfig } from './config_types.ts';
 
 export function remoteStorageSettings(
   { global, remoteWrite, remoteRead }: PrometheusConfig,
-  flags: Omit<AgentFlags, 'agentPath' | 'agentMaxTimeMs'>,
+  flags: Omit<AgentFlags, 'agentPath' | 'agentMaxTimeMs'> & { readonly enableFeatures: readonly string[] },
 ): RemoteStorageSettings {
   return {
     write: remoteWrite,
     read: remoteRead,
     externalLabels: global.externalLabels,
     nameScheme: global.metricNameValidationScheme,
+    typeAndUnitLabels: flags.enableFeatures.includes('type-and-unit-labels'),
     agent: flags.isAgent
       ? { minTimeMs: flags.agentMinTimeMs, truncateIntervalMs: flags.agentTruncateIntervalMs }
       : undefined,

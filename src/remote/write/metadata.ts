@@ -18,6 +18,7 @@ const seriesSuffix = /_(bucket|count|sum|total|created|gcount|gsum|info)$/;
 export class MetadataLookup {
   readonly #list: ListMetadata;
   readonly #clock: Clock;
+  readonly #isHelpOnly: boolean;
   #families: ReadonlyMap<string, BatchMetadata> = new Map();
   readonly #byName = new Map<string, BatchMetadata | null>();
   /** Names that were missing from a list which may predate them. */
@@ -25,7 +26,9 @@ export class MetadataLookup {
   #listedMs = Number.NEGATIVE_INFINITY;
   #clearedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(list: ListMetadata, clock: Clock) {
+  /** With `typeAndUnitLabels`, a series without these labels must not get them from another series of its name. */
+  constructor(list: ListMetadata, clock: Clock, typeAndUnitLabels = false) {
+    this.#isHelpOnly = typeAndUnitLabels;
     this.#list = list;
     this.#clock = clock;
   }
@@ -60,7 +63,8 @@ export class MetadataLookup {
   }
 
   #find(name: string): BatchMetadata | undefined {
-    const found = this.#families.get(name) ?? this.#families.get(name.replace(seriesSuffix, ''));
+    const family = this.#families.get(name) ?? this.#families.get(name.replace(seriesSuffix, ''));
+    const found = family && this.#isHelpOnly ? { ...family, type: '', unit: '' } : family;
     this.#byName.set(name, found ?? null);
     return found;
   }

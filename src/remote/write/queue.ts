@@ -21,6 +21,7 @@ export interface QueueDeps extends EndpointDeps {
   /** The node's workers share `max_shards` and the memory that it implies. */
   readonly workers: number;
   readonly metadata: ListMetadata;
+  readonly typeAndUnitLabels?: boolean;
   readonly heartbeats: ListHeartbeats;
   readonly metrics: WriteMetrics;
   readonly log: Logger;
@@ -86,7 +87,7 @@ export class Queue {
     this.#builder = new ChunkBuilder(config, labels, activeSeries, (reason, counts) =>
       metrics.dropped(reason, counts),
     );
-    this.#lookup = new MetadataLookup(deps.metadata, clock);
+    this.#lookup = new MetadataLookup(deps.metadata, clock, deps.typeAndUnitLabels);
     const delivery = new Delivery(config, { ...deps, client, metrics, log, describe: this.#lookup.describe });
     this.#delivery = delivery;
     const metadataDeps = { list: deps.metadata, client, delivery, metrics, clock, log };

@@ -53,12 +53,12 @@ const oddAttributes = attributesOf({
 const names = ['a.b', 'b_total', 'c.total.x', 'd_bytes', 'e_ratio', '1__f-é', 'g_per_second', 'subtotal'];
 const units = ['', '1', 'By', 'By/s', '1/s', '{x}/s', '%', 'm/s2', '[s]', 'a b/', '°C', 's/{x}'];
 
-function otlpRequest({ startMs, timeMs }: Round, hasDeltas: boolean): Uint8Array {
+function otlpRequest({ startMs, timeMs }: Round, features: string): Uint8Array {
   const timeUnixNano = `${timeMs}000000`;
   const point = { startTimeUnixNano: `${startMs}000000`, timeUnixNano, attributes: oddAttributes };
-  const exemplars = [{ timeUnixNano, asDouble: 0.2, traceId: 'ab'.repeat(16) }];
+  const exemplar = { timeUnixNano, asDouble: 0.2, traceId: 'ab'.repeat(16) };
   const counted = { ...point, count: 6, sum: 2.5 };
-  const explicit = { ...counted, bucketCounts: [0, 1, 2, 3], explicitBounds: [1e-7, 0.5, 1e21], exemplars };
+  const explicit = { ...counted, bucketCounts: [0, 1, 2, 3], explicitBounds: [1e-7, 0.5, 1e21] };
   const exponential = {
     ...counted,
     scale: 0,
@@ -72,7 +72,10 @@ function otlpRequest({ startMs, timeMs }: Round, hasDeltas: boolean): Uint8Array
       summary: { dataPoints: [{ ...counted, quantileValues: [{ quantile: 0.5, value: 1 }] }] },
     },
   ];
-  for (const aggregationTemporality of hasDeltas ? [2, 1] : [2]) {
+  for (const aggregationTemporality of features.includes('delta') ? [2, 1] : [2]) {
+    // When Prometheus adds up deltas, it loses the exemplars of all but the first. A node keeps them.
+    const isAdded = aggregationTemporality === 1 && features.includes('deltatocumulative');
+    const exemplars = isAdded && timeMs !== rounds[0]?.timeMs ? [] : [exemplar];
     const metric = (kind: string, one: object) => ({
       name: kind + aggregationTemporality,
       unit: 's',
@@ -80,7 +83,7 @@ function otlpRequest({ startMs, timeMs }: Round, hasDeltas: boolean): Uint8Array
     });
     metrics.push(
       metric('sum', { ...point, asInt: 5, exemplars }),
-      metric('histogram', explicit),
+      metric('histogram', { ...explicit, exemplars }),
       metric('exponentialHistogram', exponential),
     );
   }
@@ -121,7 +124,7 @@ s_seconds_created ${originMs / 1000} ${originMs / 1000 + 10}
 # EOF
 `;
 
-async function push(url: string, hasDeltas: boolean): Promise<void> {
+async function push(url: string, features: string): Promise<void> {
   const post = async (path: string, body: Uint8Array, proto = ''): Promise<void> => {
     const headers = {
       'content-type': `application/x-protobuf${proto}`,
@@ -135,7 +138,7 @@ async function push(url: string, hasDeltas: boolean): Promise<void> {
     assert.ok(response.ok, `${url} ${path}: ${await response.text()}`);
   };
   for (const round of rounds) {
-    await post('otlp/v1/metrics', otlpRequest(round, hasDeltas));
+    await post('otlp/v1/metrics', otlpRequest(round, features));
     await post('write', write2Request(round), ';proto=io.prometheus.write.v2.Request');
     await post('write', encodeRemoteWrite(batchOf([{ __name__: 'c', job: 'write1' }, round.timeMs, 1])));
   }
@@ -219,12 +222,15 @@ for (const [features, window, otlp] of [
     };
     const forwarding = JSON.stringify({ ...config, remote_write: [destination] });
     const node = await startNode(context, [enabled, '--web.enable-otlp-receiver'], forwarding);
-    for (const { url } of [real, node]) {
-      await until('a scrape', async () =>
-        [...(await stored(url))].some((line) => line.includes('s_seconds')),
-      );
-      await push(url, features.includes('delta'));
-    }
+    for (const { url } of [real, node])
+      await until('the whole first scrape', async () => {
+        const { data } = await api(url, 'query', { query: 'max_over_time(scrape_series_added[1h]) > 0' });
+        return (data as { result: unknown[] }).result.length > 0;
+      });
+    // The second scrape may overtake that sample, which is then counted here and stored out of order.
+    const outOfOrder = () => ownMetric(node, 'prometheus_tsdb_out_of_order_samples_total');
+    const overtaken = await outOfOrder();
+    for (const { url } of [real, node]) await push(url, features);
     const expected = await stored(real.url);
     assert.ok(expected.size > 2 * names.length * units.length);
     const agrees = async (url: string): Promise<true> => {
@@ -233,7 +239,7 @@ for (const [features, window, otlp] of [
       return true;
     };
     await agrees(node.url);
-    assert.equal(await ownMetric(node, 'prometheus_tsdb_out_of_order_samples_total'), 0);
+    assert.equal(await outOfOrder(), overtaken);
     const hasArrived = () => agrees(receiver.url).catch(({ message }) => Promise.reject(new Error(message)));
     await until('the forwarded samples', hasArrived, { intervalMs: 1_000 });
   });
