@@ -16,7 +16,7 @@ import {
 } from '../../../proto/gen/prometheus/remote_pb.ts';
 import type { HistogramSchema, TimeSeriesSchema } from '../../../proto/gen/prometheus/types_pb.ts';
 import { snappyCompress, snappyUncompress } from '../../../src/lib/base/index.ts';
-import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
+import { freePorts, newerPrometheus, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api, difference } from './compare.ts';
 import { startReal } from './programs.ts';
@@ -107,7 +107,8 @@ async function writeBoth(urls: readonly string[], startMs: bigint): Promise<void
 }
 
 const selections = [
-  'match[]={__name__=~".%2B"}',
+  // Prometheus 3.5 cannot federate custom buckets.
+  `match[]={__name__=~".%2B"${newerPrometheus ? '' : ',__name__!~"custom|mixed"'}}`,
   'match[]=counter&match[]=values',
   'match[]=values{i="3"}&match[]=values',
   'match[]=bad{',

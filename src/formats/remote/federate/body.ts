@@ -69,7 +69,7 @@ export class FederateBody {
       body.add(
         type === 'protobuf'
           ? protobufHeader(name, kind, samples.length, escaping)
-          : encoder.encode(textHeader(name, escaping)),
+          : encoder.encode(textHeader(name, kind, escaping)),
       );
       body.append(samples);
       yield;

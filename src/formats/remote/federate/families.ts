@@ -28,7 +28,7 @@ export interface Family {
 
 const instanceLabel = 'instance';
 
-/** `series` are sorted by labels; those without a name are left out. `hasHistograms`: whether the format can carry them. */
+/** `series` are sorted by labels; those without a name are left out. `hasHistograms`: whether the format can carry exponential ones. */
 export function federateFamilies(
   series: readonly SeriesColumns[],
   externalLabels: Readonly<Record<string, string>>,
@@ -44,7 +44,7 @@ export function federateFamilies(
     const name = labels.metricName;
     const histogram = histograms?.at(last) ?? undefined;
     if (last < 0 || name === '' || isStale(values, last, histogram)) continue;
-    if (histogram !== undefined && !hasHistograms) continue;
+    if (histogram !== undefined && !histogram.usesCustomBuckets && !hasHistograms) continue;
     const sample = {
       labels: withExternal(labels.flat, external),
       timestampMs: timestamps[last] as number,
@@ -62,6 +62,16 @@ export function federateFamilies(
     else families.push({ name, kind, samples: [sample] });
   }
   return families;
+}
+
+/** No exposition format has custom buckets, so they are served as classic ones. The bucket `+Inf` is left out. */
+export function classicBuckets(histogram: FloatHistogram): { bound: number; cumulativeCount: number }[] {
+  const counts = new Map(histogram.positiveBucketList().map(({ index, count }) => [index, count]));
+  let cumulativeCount = 0;
+  return Array.from(histogram.customValues, (bound, index) => {
+    cumulativeCount += counts.get(index) ?? 0;
+    return { bound, cumulativeCount };
+  });
 }
 
 function isStale(values: Float64Array, at: number, histogram: FloatHistogram | undefined): boolean {

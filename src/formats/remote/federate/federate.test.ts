@@ -73,6 +73,33 @@ test('series that have ended are left out, native histograms too where the form 
   );
 });
 
+test('custom buckets are served as a classic histogram', () => {
+  const histogram = new FloatHistogram({
+    schema: -53,
+    count: 8,
+    sum: 16,
+    customValues: Float64Array.of(2, 4),
+    positiveSpans: [
+      { offset: 0, length: 1 },
+      { offset: 1, length: 1 },
+    ],
+    positiveBuckets: Float64Array.of(3, 5),
+  });
+  const all = [{ ...series({ __name__: 'h' }, 0), histograms: HistogramColumn.of([histogram]) }];
+  assert.deepEqual(bodyOf(all, 'text', 'underscores').split('\n'), [
+    '# TYPE h histogram',
+    'h_bucket{instance="",le="2"} 3 1000',
+    'h_bucket{instance="",le="4"} 3 1000',
+    'h_bucket{instance="",le="+Inf"} 8 1000',
+    'h_sum{instance=""} 16 1000',
+    'h_count{instance=""} 8 1000',
+    '',
+  ]);
+  const double = (value: number) => Buffer.from(Float64Array.of(value).buffer).toString();
+  const bucket = (bound: number) => `\x1a\x12\x11${double(bound)}\x21${double(3)}`;
+  assert.ok(bodyOf(all, 'protobuf', 'underscores').endsWith(`${bucket(2)}${bucket(4)}\x21${double(8)}`));
+});
+
 test('names are escaped as asked, or quoted', () => {
   const all = [series({ __name__: 'a.b', 'l.x': 'v' }, 1)];
   assert.match(

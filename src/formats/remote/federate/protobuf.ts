@@ -2,7 +2,7 @@
 import { type EscapingScheme, escapeName, type FloatHistogram, type Span } from '../../../lib/model/index.ts';
 import { writeSpans } from '../histogram_fields.ts';
 import { ProtoWriter } from '../proto_writer.ts';
-import type { Family, FamilyKind, FederateSample } from './families.ts';
+import { classicBuckets, type Family, type FamilyKind, type FederateSample } from './families.ts';
 
 const familyName = 0x0a;
 const familyType = 0x18;
@@ -14,8 +14,11 @@ const metricHistogram = 0x3a;
 const labelName = 0x0a;
 const labelValue = 0x12;
 const untypedValue = 0x09;
+const bucketBound = 0x11;
+const bucketCountFloat = 0x21;
 const histogramTags = {
   sum: 0x11,
+  bucket: 0x1a,
   countFloat: 0x21,
   schema: 0x28,
   zeroThreshold: 0x31,
@@ -82,8 +85,10 @@ function writeMetric(
 function writeHistogram(writer: ProtoWriter, histogram: FloatHistogram): void {
   writer.varint(histogramTags.sum);
   writer.double(histogram.sum);
+  if (histogram.usesCustomBuckets) writeClassicBuckets(writer, histogram);
   writer.varint(histogramTags.countFloat);
   writer.double(histogram.count);
+  if (histogram.usesCustomBuckets) return;
   writer.varint(histogramTags.schema);
   writer.sint64(histogram.schema);
   writer.varint(histogramTags.zeroThreshold);
@@ -93,6 +98,17 @@ function writeHistogram(writer: ProtoWriter, histogram: FloatHistogram): void {
   const { negativeSpan, negativeCount, positiveSpan, positiveCount } = histogramTags;
   writeSide(writer, negativeSpan, negativeCount, histogram.negativeSpans, histogram.negativeBuckets);
   writeSide(writer, positiveSpan, positiveCount, histogram.positiveSpans, histogram.positiveBuckets);
+}
+
+function writeClassicBuckets(writer: ProtoWriter, histogram: FloatHistogram): void {
+  for (const { bound, cumulativeCount } of classicBuckets(histogram)) {
+    const start = writer.open(histogramTags.bucket);
+    writer.varint(bucketBound);
+    writer.double(bound);
+    writer.varint(bucketCountFloat);
+    writer.double(cumulativeCount);
+    writer.close(start);
+  }
 }
 
 function writeSide(

@@ -6,7 +6,7 @@ import {
   isValidLabelName,
   isValidMetricName,
 } from '../../../lib/model/index.ts';
-import type { Family } from './families.ts';
+import { classicBuckets, type Family, type FamilyKind } from './families.ts';
 
 const special = /[\\"\n]/g;
 const escapes: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' };
@@ -23,24 +23,36 @@ function valueText(value: number): string {
   return Number.isNaN(value) ? 'NaN' : formatFloatG(value);
 }
 
-export function textHeader(name: string, escaping: EscapingScheme): string {
+export function textHeader(name: string, kind: FamilyKind, escaping: EscapingScheme): string {
   const metric = escapeName(name, escaping);
-  return `# TYPE ${isValidMetricName(metric, 'legacy') ? metric : quoted(metric)} untyped\n`;
+  const type = kind === 'untyped' ? kind : 'histogram';
+  return `# TYPE ${isValidMetricName(metric, 'legacy') ? metric : quoted(metric)} ${type}\n`;
 }
 
 export function textSamples({ name, samples }: Family, escaping: EscapingScheme): string {
   const lines: string[] = [];
   const metric = escapeName(name, escaping);
   const isClassic = isValidMetricName(metric, 'legacy');
-  for (const { labels, timestampMs, value } of samples) {
-    const pairs = isClassic ? [] : [quoted(metric)];
+  const add = (suffix: string, labels: readonly string[], value: number, timestampMs: number): void => {
+    const pairs = isClassic ? [] : [quoted(metric + suffix)];
     for (let i = 0; i < labels.length; i += 2) {
       const label = escapeName(labels[i] as string, escaping);
       const labelText = isValidLabelName(label, 'legacy') ? label : quoted(label);
       pairs.push(`${labelText}=${quoted(labels[i + 1] as string)}`);
     }
     const braces = pairs.length === 0 ? '' : `{${pairs.join(',')}}`;
-    lines.push(`${isClassic ? metric : ''}${braces} ${valueText(value)} ${timestampMs}\n`);
+    lines.push(`${isClassic ? metric + suffix : ''}${braces} ${valueText(value)} ${timestampMs}\n`);
+  };
+  for (const { labels, timestampMs, value, histogram } of samples) {
+    if (histogram === undefined) {
+      add('', labels, value, timestampMs);
+      continue;
+    }
+    for (const { bound, cumulativeCount } of classicBuckets(histogram))
+      add('_bucket', [...labels, 'le', valueText(bound)], cumulativeCount, timestampMs);
+    add('_bucket', [...labels, 'le', '+Inf'], histogram.count, timestampMs);
+    add('_sum', labels, histogram.sum, timestampMs);
+    add('_count', labels, histogram.count, timestampMs);
   }
   return lines.join('');
 }
