@@ -299,7 +299,7 @@ test('the rules and alerts APIs show Prometheus\u2019 fields', async () => {
         ...status,
         type: 'alerting',
       },
-      { name: 'r', query: 'e', ...status, type: 'recording' },
+      { name: 'r', query: 'e', labels: {}, ...status, type: 'recording' },
     ],
   });
 });

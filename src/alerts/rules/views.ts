@@ -98,7 +98,7 @@ function ruleView(rule: Rule): AlertingRuleView | RecordingRuleView {
     return {
       name: rule.name,
       query,
-      ...(rule.labels.size > 0 ? { labels } : {}),
+      labels,
       ...statusView(rule),
       type: 'recording',
     };

@@ -8,7 +8,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
+import { freePorts, newerPrometheus, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { type RawRequest, type RawResponse, rawHttp } from '../../../src/server/api/testing/raw_http.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
@@ -70,7 +70,9 @@ const laterFields: ReadonlyMap<string, unknown> = new Map(
 function comparable(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(comparable);
   if (typeof value !== 'object' || value === null) return value;
-  const kept = Object.entries(value).filter(
+  // Prometheus 3.5 omits the empty labels of a recording rule.
+  const isRecording = 'type' in value && value.type === 'recording';
+  const kept = Object.entries(isRecording && !newerPrometheus ? { labels: {}, ...value } : value).filter(
     ([name, one]) => !ownFields.has(name) && !(laterFields.has(name) && isEqual(laterFields.get(name), one)),
   );
   return Object.fromEntries(kept.map(([name, one]) => [name, comparable(one)]));
