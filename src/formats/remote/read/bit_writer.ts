@@ -4,7 +4,7 @@ const bytesMin = 128;
 export class BitWriter {
   #bytes = new Uint8Array(bytesMin);
   #view = new DataView(this.#bytes.buffer);
-  /** The bytes of the whole words that were written. */
+  /** The bytes before the next word. */
   #length = 0;
   /** The next word, filled from its top, and its number of bits: less than 32. */
   #word = 0;
@@ -32,7 +32,26 @@ export class BitWriter {
     this.#view.setInt32(this.#length, this.#word);
     this.#word = filled === 0 ? 0 : atTop << (32 - filled);
     this.#length += 4;
-    if (this.#length === this.#bytes.length) this.#grow();
+    if (this.#length + 4 > this.#bytes.length) this.#grow();
+  }
+
+  /** Writes the first `count` codes without a branch for each. A code has up to 24 bits at its top, and their number in its lowest byte. */
+  codes(codes: Int32Array, count: number): void {
+    while (this.#length + 3 * count + 8 > this.#bytes.length) this.#grow();
+    const view = this.#view;
+    let length = this.#length;
+    let word = this.#word;
+    let filled = this.#filled;
+    for (let i = 0; i < count; i++) {
+      const code = codes[i] as number;
+      view.setInt32(length, word);
+      length += filled >> 3;
+      word = (word << (filled & 24)) | ((code & ~0xff) >>> (filled & 7));
+      filled = (filled & 7) + (code & 0xff);
+    }
+    this.#length = length;
+    this.#word = word;
+    this.#filled = filled;
   }
 
   /** The lowest `count` bits of 64. */

@@ -14,7 +14,7 @@ import {
 } from '../../../lib/model/index.ts';
 import { hasIntegerCounts } from '../write_histogram.ts';
 import { BitWriter } from './bit_writer.ts';
-import { putVarbitInt, putVarbitUint } from './varbit.ts';
+import { putVarbitInt, putVarbitUint, varbitCode } from './varbit.ts';
 import { XorWindow } from './xor_value.ts';
 
 /** The header's byte by CounterResetHint. */
@@ -101,6 +101,7 @@ function writeFloat(value: number): void {
 /** For each series of whole numbers in a chunk, its last value and its last difference. The time has the place of the sum. */
 let slopes = new Float64Array(256);
 const Time = Sum;
+let bucketCodes = new Int32Array(128);
 
 /** Writes the first value, or the difference of differences. */
 function putSloped(cell: number, value: number, isFirst: boolean): void {
@@ -115,9 +116,11 @@ function putSloped(cell: number, value: number, isFirst: boolean): void {
 function writeIntegers(timestamps: Float64Array, column: HistogramColumn, from: number, to: number): void {
   const { width, positiveCount } = first.layout;
   if (slopes.length < width * 2) slopes = new Float64Array(width * 2);
+  if (bucketCodes.length < width) bucketCodes = new Int32Array(width);
+  slopes.fill(0, 0, width * 2);
   const sum = new Xored();
   for (let i = from; i < to; i++) {
-    const { cells, offset } = column.row(i, row);
+    column.row(i, row);
     const isFirst = i === from;
     putSloped(Time, timestamps[i] as number, isFirst);
     putSloped(Count, row.count, isFirst);
@@ -125,12 +128,32 @@ function writeIntegers(timestamps: Float64Array, column: HistogramColumn, from: 
     // A JavaScript number does not preserve the bits of the staleness marker, which is alone in its chunk.
     if (column.isStale(i)) writer.wide(...staleNaNWords, 64);
     else sum.next(row.sum, isFirst);
-    for (let cell: number = Buckets, previous = 0; cell < width; cell++) {
-      const count = cells[offset + cell] as number;
-      putSloped(cell, cell === Buckets + positiveCount ? count : count - previous, isFirst);
-      previous = count;
+    putBuckets(row, Buckets, Buckets + positiveCount, isFirst);
+    putBuckets(row, Buckets + positiveCount, width, isFirst);
+  }
+}
+
+/** As `putSloped`, for the differences between neighbouring buckets. Their slopes must start at 0. */
+function putBuckets({ cells, offset }: HistogramRow, from: number, to: number, isFirst: boolean): void {
+  const state = slopes;
+  const codes = bucketCodes;
+  let pending = 0;
+  for (let cell = from, previous = 0; cell < to; cell++) {
+    const count = cells[offset + cell] as number;
+    const delta = count - previous - (state[cell * 2] as number);
+    const change = delta - (state[cell * 2 + 1] as number);
+    state[cell * 2] = count - previous;
+    if (!isFirst) state[cell * 2 + 1] = delta;
+    previous = count;
+    const code = varbitCode(change);
+    if (code !== 0) codes[pending++] = code;
+    else {
+      writer.codes(codes, pending);
+      pending = 0;
+      putVarbitInt(writer, change);
     }
   }
+  writer.codes(codes, pending);
 }
 
 /** Floats whose differences to the ones before are written. */

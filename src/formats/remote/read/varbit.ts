@@ -7,12 +7,13 @@ const halves = sizes.map((size) => 2 ** (size - 1));
 
 /** The numbers within this distance from 0 are looked up, because branches on their size are mostly mispredicted. */
 const tabledMax = 256;
-/** The bits of each, times 32, plus their count. */
+/** As `BitWriter.codes` takes them. */
 const codes = Int32Array.from({ length: 2 * tabledMax }, (_, i) => {
   const value = i + 1 - tabledMax;
   const at = value === 0 ? 0 : signedSizeAt(value);
   const size = sizes[at] as number;
-  return (((((2 << at) - 2) << size) | (value & ((1 << size) - 1))) << 5) | (at + 1 + size);
+  const count = at + 1 + size;
+  return (((((2 << at) - 2) << size) | (value & ((1 << size) - 1))) << (32 - count)) | count;
 });
 
 function signedSizeAt(value: number): number {
@@ -22,11 +23,15 @@ function signedSizeAt(value: number): number {
   return at;
 }
 
+/** The number for `BitWriter.codes`, or 0 if it is too large. */
+export function varbitCode(value: number): number {
+  return value > -tabledMax && value <= tabledMax ? (codes[(value | 0) + tabledMax - 1] as number) : 0;
+}
+
 export function putVarbitInt(writer: BitWriter, value: number): void {
-  if (value > -tabledMax && value <= tabledMax) {
-    const code = codes[(value | 0) + tabledMax - 1] as number;
-    writer.bits(code >> 5, code & 31);
-  } else put(writer, value, signedSizeAt(value));
+  const code = varbitCode(value);
+  if (code === 0) put(writer, value, signedSizeAt(value));
+  else writer.bits(code >>> (32 - (code & 0xff)), code & 0xff);
 }
 
 /** Not negative. */
