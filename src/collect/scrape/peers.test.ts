@@ -79,7 +79,7 @@ test('prometheus keeps and refuses the same expositions, in the same words', {
   );
   const config = `global: {scrape_interval: 1s, scrape_timeout: 1s}\nscrape_configs:\n${jobs.join('\n')}\n`;
   const flags = (directory: string): string[] => [`--storage.tsdb.path=${directory}`];
-  const prometheus = await startPeer('prometheus', { ready, config, flags });
+  const prometheus = await startPeer('prometheus', { ready: /ready to receive web requests/, config, flags });
   context.after(async () => {
     await prometheus.stop();
     exposing.close();

@@ -92,6 +92,16 @@ scrape_configs:
     ['query_range', { start: String(endSeconds - 31.7), end: String(endSeconds), step: '7' }],
   ];
   const found: string[] = [];
+  // These come first: queries give Prometheus new metrics of its own, and its head lists their names for any range.
+  for (const [path, parameters] of lookups(endSeconds)) {
+    const [expected, ...responses] = await Promise.all(
+      [real, ...nodes].map(({ url }) => lookUp(url, path, parameters)),
+    );
+    for (const [index, reply] of responses.entries()) {
+      if (reply !== expected)
+        found.push(`node-${index + 1} ${path}?${parameters}: ${reply}, not ${expected}`);
+    }
+  }
   const variantsOf = (path: string, query: string, times: object): Promise<ApiResponse[]> =>
     Promise.all(roundingVariants(query).map((variant) => api(real.url, path, { ...times, query: variant })));
   for (const query of [...queries, ...orderedQueries]) {
@@ -123,15 +133,6 @@ scrape_configs:
     const text = difference(reply, expected, { tolerance: 1e-8, ordered: path === 'query_range', variants });
     if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
     found.push(`${node.id} ${path} ${query}: ${text}`);
-  }
-  for (const [path, parameters] of lookups(endSeconds)) {
-    const [expected, ...responses] = await Promise.all(
-      [real, ...nodes].map(({ url }) => lookUp(url, path, parameters)),
-    );
-    for (const [index, reply] of responses.entries()) {
-      if (reply !== expected)
-        found.push(`node-${index + 1} ${path}?${parameters}: ${reply}, not ${expected}`);
-    }
   }
   assert.deepEqual(found, []);
 });

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { delay, systemClock } from '../../../src/lib/base/index.ts';
-import { freePorts, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
+import { freePorts, newerPrometheus, skipWithoutPeers } from '../../../src/lib/base/testing/peer.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
 import { api, type LabelRecord, labelText } from './compare.ts';
 import { startReal } from './programs.ts';
@@ -88,7 +88,9 @@ test('at every scrape of a misbehaving target the same is there as with a real P
   });
   const directory = testDirectory(context);
   const config = join(directory, 'prometheus.yml');
-  const settings = 'global: {scrape_interval: 1s, scrape_timeout: 900ms}';
+  // Prometheus 3.12 ignores the feature flag, and 3.5 lacks the setting.
+  const native = newerPrometheus ? ', scrape_native_histograms: true' : '';
+  const settings = `global: {scrape_interval: 1s, scrape_timeout: 900ms${native}}`;
   writeFileSync(config, `${settings}\nscrape_configs:\n${jobs.join('\n')}\n`);
   const [port = 0] = await freePorts(1);
   const flags = [`--config.file=${config}`, `--storage.tsdb.path=${directory}/tsdb`, feature];

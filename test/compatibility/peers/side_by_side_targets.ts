@@ -4,6 +4,7 @@
  * its documentation has it.
  */
 import type { ServerResponse } from 'node:http';
+import { newerPrometheus } from '../../../src/lib/base/testing/peer.ts';
 import { jobFields, type Script, scripts } from './scrape_scripts.ts';
 
 const largeSeries = 3_000;
@@ -77,7 +78,8 @@ export function sideConfig(at: SideAddresses, intervalSeconds: number): string {
     const timeout = slowJobs.has(name) ? ', scrape_timeout: 1s' : '';
     return `- {job_name: ${name}, metrics_path: /${name}, static_configs: [{targets: ["${at.scripts}"]}]${fields}${timeout}}`;
   });
-  return `global: {scrape_interval: ${intervalSeconds}s}
+  const native = newerPrometheus ? ', scrape_native_histograms: true' : '';
+  return `global: {scrape_interval: ${intervalSeconds}s${native}}
 scrape_configs:
 ${jobs.join('\n')}
 - {job_name: nobody, static_configs: [{targets: ["${at.nobody}"]}]}
