@@ -106,16 +106,17 @@ async function writeBoth(urls: readonly string[], startMs: bigint): Promise<void
   }
 }
 
+/** Prometheus 3.5 cannot federate custom buckets. */
+const federable = newerPrometheus ? '' : ',__name__!~"custom|mixed"';
 const selections = [
-  // Prometheus 3.5 cannot federate custom buckets.
-  `match[]={__name__=~".%2B"${newerPrometheus ? '' : ',__name__!~"custom|mixed"'}}`,
+  `match[]={__name__=~".%2B"${federable}}`,
   'match[]=counter&match[]=values',
   'match[]=values{i="3"}&match[]=values',
   'match[]=bad{',
   '',
   'match[]=nothing',
   'match[]={}',
-  'match[]={zz=""}',
+  `match[]={zz=""${federable}}`,
   'foo=%zz',
 ];
 const family = 'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited';
