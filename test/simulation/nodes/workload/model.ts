@@ -111,7 +111,7 @@ export class ModelSeries {
       one.timeMs > timeMs &&
       (one.timeMs - timeMs) % pairIntervalMs === 0 &&
       one.writes.some((write) => precedes(write, read));
-    return !this.samples.has(timeMs - pairIntervalMs) && !this.samples.values().some(isOwnNext);
+    return !this.samples.has(timeMs - pairIntervalMs) && ![...this.samples.values()].some(isOwnNext);
   }
 
   /** Whether a staleness marker of that time hides a sample that was sent before it. Otherwise it need not be stored. */
