@@ -20,7 +20,11 @@ export function deleteSentSamples({ minTimeMs, truncateIntervalMs }: AgentSettin
       if (signal.aborted || store === undefined) continue;
       const nowMs = Math.min(clock.nowMs(), clock.confirmedMs?.() ?? Number.POSITIVE_INFINITY);
       await hosted
-        .change(shard, { type: 'expire', beforeMs: Math.min(nowMs - minTimeMs, deps.sentBeforeMs(store)) })
+        .change(shard, {
+          type: 'expire',
+          beforeMs: nowMs - minTimeMs,
+          neededFromMs: () => deps.sentBeforeMs(store),
+        })
         .catch((error: unknown) => {
           if (!signal.aborted)
             log.warn({ shard, err: errorText(error) }, 'Failed to delete sent samples; retrying');

@@ -245,7 +245,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       case 'delete':
         return this.#store.delete(change.matchers, change.fromMs, change.toMs);
       case 'expire':
-        return this.#store.expireBefore(change.beforeMs);
+        return this.#store.expireBefore(change.beforeMs, change.neededFromMs);
       case 'compact':
         return this.#store.maintain(nowMs, true);
       case 'deleteAll':

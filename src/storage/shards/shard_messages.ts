@@ -23,7 +23,7 @@ export type ShardChange =
   /** The owner has confirmed that its stamp stands for everything that this replica had at the sequence. */
   | { readonly type: 'checkpoint'; readonly sequence: number; readonly stamp: Stamp }
   /** Deletes older samples ahead of the retention time. */
-  | { readonly type: 'expire'; readonly beforeMs: number }
+  | { readonly type: 'expire'; readonly beforeMs: number; readonly neededFromMs: () => number }
   /** `barrier` changes nothing: it is answered once every earlier append has reached the store. */
   | { readonly type: 'compact' | 'deleteAll' | 'barrier' };
 

@@ -209,4 +209,21 @@ export const testedMutations: readonly Mutation[] = [
     ') > resolutionMs',
     ') >= resolutionMs',
   ]),
+  ...noticedBy(
+    'regression',
+    'src/remote/agent.test.ts',
+    [
+      'an agent deletes by an old position',
+      'storage/tsdb/shard/tsdb_shard',
+      'Math.min(timeMs, neededFromMs())',
+      '(neededFromMs(), timeMs)',
+    ],
+    ['an agent drops a late sample', 'storage/tsdb/shard/tsdb_shard', 'neededFromMs() < floorMs', 'false'],
+    [
+      'an agent truncates a late record',
+      'storage/tsdb/shard/shard_head',
+      'sparesLate ? throughSequence : ',
+      '',
+    ],
+  ),
 ];

@@ -150,9 +150,11 @@ scenario('a backup waits for the peer that an older copy has to be compared with
   cluster.world.clock.after(3_000, () => void peer.start());
   const client = await transferClient(cluster, () => leader);
   const counts = new Set<number>();
-  for (const range of await client.ranges(shard))
-    for await (const one of client.read({ shard, ...range, selectors: ['ledger'] }))
-      counts.add(one.timestamps.length);
+  await assert.doesNotReject(async () => {
+    for (const range of await client.ranges(shard))
+      for await (const one of client.read({ shard, ...range, selectors: ['ledger'] }))
+        counts.add(one.timestamps.length);
+  });
   assert.deepEqual([...counts], [2]);
 });
 

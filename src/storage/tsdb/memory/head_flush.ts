@@ -67,17 +67,19 @@ export class HeadFlush {
   *drop(cut: HeadCut): Generator<number[], void> {
     const state = this.#index.table.open(cut.shard);
     assert(state.cut === cut, 'the cut that is dropped is the shard’s last');
-    yield* this.#dropOlder(cut.shard, state, cut.floorMs, OutOfOrder.frozen);
+    yield* this.#dropOlder(cut.shard, state, cut.floorMs, () => OutOfOrder.frozen);
     if (state.cut === cut) state.cut = undefined;
     yield* this.#sweep(cut.shard);
   }
 
-  /** Forgets all samples older than `timeMs`, and raises the floor to it. */
-  *dropBefore(shard: number, timeMs: number): Generator<number[], void> {
+  /** Forgets all samples older than `timeMs`, and raises the floor to it. A step keeps the fresh out-of-order ones if `sparesLate`. */
+  *dropBefore(shard: number, timeMs: number, sparesLate?: () => boolean): Generator<number[], void> {
     const state = this.#index.table.find(shard);
     this.#samples.raiseFloor(shard, timeMs);
     if (state === undefined) return;
-    yield* this.#dropOlder(shard, state, timeMs, OutOfOrder.both);
+    yield* this.#dropOlder(shard, state, timeMs, () =>
+      sparesLate?.() ? OutOfOrder.frozen : OutOfOrder.both,
+    );
     yield* this.#sweep(shard);
   }
 
@@ -160,11 +162,12 @@ export class HeadFlush {
     shard: number,
     state: ShardState,
     timeMs: number,
-    outOfOrder: (typeof OutOfOrder)[keyof typeof OutOfOrder],
+    droppedNow: () => OutOfOrder,
   ): Generator<number[], void> {
     const { table } = this.#index;
     const floorMs = table.get(shard, Cell.floorMs);
     let oldestMs = Number.POSITIVE_INFINITY;
+    let outOfOrder = droppedNow();
     let gone: number[] = [];
     for (const [k, slot] of state.slots.copy().entries()) {
       if (k % dropPerStep === dropPerStep - 1) {
@@ -172,6 +175,7 @@ export class HeadFlush {
         gone = [];
         // The shard may have been dropped and opened anew.
         if (table.find(shard) !== state) return;
+        outOfOrder = droppedNow();
       }
       if (!this.#isOf(slot, shard)) continue;
       this.#samples.dropBefore(slot, timeMs, outOfOrder);

@@ -454,8 +454,8 @@ export class HeadStore {
    * Forgets all samples older than `timeMs`, out-of-order ones too, in the same steps; the floor is then at least
    * there.
    */
-  dropBefore(shard: number, timeMs: number): Generator<number[], void> {
-    return this.#flushing.dropBefore(shard, timeMs);
+  dropBefore(shard: number, timeMs: number, sparesLate?: () => boolean): Generator<number[], void> {
+    return this.#flushing.dropBefore(shard, timeMs, sparesLate);
   }
 
   /** Forgets a shard whole. */

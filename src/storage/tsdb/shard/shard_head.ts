@@ -140,8 +140,11 @@ export class ShardHead {
     this.#isCutOpen = false;
   }
 
-  /** In memory first, so that expired samples are hidden even if the disk refuses deletions. */
-  async dropBefore(floorMs: number): Promise<void> {
+  /**
+   * In memory first, so that expired samples are hidden even if the disk refuses deletions. `sparesLate` tells whether
+   * older samples that have arrived meanwhile must stay.
+   */
+  async dropBefore(floorMs: number, sparesLate?: () => boolean): Promise<void> {
     if (floorMs === Number.NEGATIVE_INFINITY) return;
     const { head, log, blocks } = this.#deps;
     const isAnythingOld = head.minTimeMs(this.#shard) < floorMs || head.outOfOrderCount(this.#shard) > 0;
@@ -149,15 +152,16 @@ export class ShardHead {
       isAnythingOld &&
       Math.min(head.minTimeMs(this.#shard), head.timesBelowFloor(this.#shard).minTimeMs) < floorMs;
     if (hasOldHead || blocks.oldestEndMs <= floorMs) this.#deps.shardTime.noteExpired(floorMs);
-    const incarnation = this.incarnation;
+    const [incarnation, throughSequence] = [this.incarnation, log.lastSequence];
     if (isAnythingOld) {
-      const steps = head.dropBefore(this.#shard, floorMs);
+      const steps = head.dropBefore(this.#shard, floorMs, sparesLate);
       for (const id of await dropped(steps, this.#deps.pace())) this.#gone.push(id);
       this.#countSeries();
     }
     if (hasOldHead) this.#deps.onExpired();
     await blocks.dropBefore(floorMs);
-    if (isAnythingOld && incarnation === this.incarnation) await this.#truncate(log.lastSequence, floorMs);
+    if (isAnythingOld && incarnation === this.incarnation)
+      await this.#truncate(sparesLate ? throughSequence : log.lastSequence, floorMs);
   }
 
   /** Drops the series that a deletion has left without samples. */

@@ -230,8 +230,8 @@ export interface ShardStore {
    * deletion only with `appliesAllDeletions`.
    */
   maintain(nowMs: number, appliesAllDeletions?: boolean): Promise<void>;
-  /** Deletes older samples ahead of the retention time. */
-  expireBefore(timeMs: number): Promise<void>;
+  /** Deletes older samples ahead of the retention time, but none from `neededFromMs` on, which an append may lower meanwhile. */
+  expireBefore(timeMs: number, neededFromMs?: () => number): Promise<void>;
   /**
    * Flushes the whole head, due or not. Afterwards, any sample older than the newest sample's block range is
    * out of order.

@@ -475,9 +475,12 @@ export class TsdbShard implements ShardStore {
     return this.#changeHead(() => this.#head.dropBefore(this.#time.expiryMs(nowMs)));
   }
 
-  expireBefore(timeMs: number): Promise<void> {
-    this.#deps.time?.noteExpiredEarly(timeMs);
-    return this.#changeHead(() => this.#head.dropBefore(timeMs));
+  expireBefore(timeMs: number, neededFromMs: () => number = () => timeMs): Promise<void> {
+    return this.#changeHead(() => {
+      const floorMs = Math.min(timeMs, neededFromMs());
+      this.#deps.time?.noteExpiredEarly(floorMs);
+      return this.#head.dropBefore(floorMs, () => neededFromMs() < floorMs);
+    });
   }
 
   flushHead(): Promise<void> {
