@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { Labels, WriteBatchBuilder } from '../lib/model/index.ts';
+import { Labels, Matcher, MatchType, WriteBatchBuilder } from '../lib/model/index.ts';
 import { batchOf } from '../storage/tsdb/testing/fixtures.ts';
 import { TestReceiver } from './testing/receiver.ts';
 import { TestNode, writeConfig } from './testing/world.ts';
@@ -31,6 +31,12 @@ for (const moment of ['before', 'during'])
     if (moment === 'during') await begun.promise;
     await Promise.all([node.append(batchOf([{ __name__: 'late' }, nowMs - 500_000, 2])), expired]);
     await expire();
+    const kept = await node.store.select(
+      [Matcher.create(MatchType.Equal, '__name__', 'late')],
+      nowMs - 550_000,
+      nowMs,
+    );
+    assert.equal(kept.length, 1);
     node.crash();
     await turn();
     receiver.intercept = undefined;
