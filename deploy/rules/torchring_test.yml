@@ -350,6 +350,7 @@ tests:
         }
     alert_rule_test:
       - { eval_time: 20m, alertname: TorchringWarning }
+      - { eval_time: 0m, alertname: TorchringOverloaded }
       - eval_time: 2m
         alertname: TorchringOverloaded
         exp_alerts:
