@@ -146,7 +146,7 @@ test('a demoted node that has died makes room for another', () => {
 const removal = (owner: string, follower: string, own = {}) => ({
   owner: reportOf(owner, 'abc', own),
   follower,
-  followerReport: reportOf(follower, 'abc'),
+  reports: new Map([[follower, { ...reportOf(follower, 'abc'), atMs: 0 }]]),
   reachesOthers: true,
   demoted: [],
 });
@@ -160,6 +160,20 @@ test('an owner that may be the slow one removes no follower for 10 s', () => {
     const answers = Array.from({ length: 11 }, (_, second) => removals.allows(doubtful, second * 1_000));
     assert.equal(answers.indexOf(true), 10);
   }
+});
+
+test('when a flood begins, a follower gets 3 s to report it, and then 10 s', () => {
+  const removedAfter = (busyFrom: Record<string, number>) => {
+    const removals = new Removals();
+    return Array.from({ length: 11 }, (_, second) => {
+      const atMs = second * 1_000;
+      const waitsOf = (node: string) =>
+        second >= (busyFrom[node] ?? 99) ? { worker: 400, load: 1_200 } : {};
+      const reports = new Map([...'abc'].map((id) => [id, { ...reportOf(id, 'abc', waitsOf(id)), atMs }]));
+      return removals.allows({ ...removal('a', 'b'), reports }, atMs);
+    }).indexOf(true);
+  };
+  assert.deepEqual([removedAfter({}), removedAfter({ c: 0 }), removedAfter({ c: 0, b: 2 })], [0, 3, 10]);
 });
 
 test('only one end of a broken link removes the other', () => {

@@ -200,7 +200,7 @@ export class NodeHealth {
     if (follower === '') leading.keeper.note(owner);
     const records = healthRecords(state);
     const demoted = excludedIn(records);
-    const removal = { owner, follower, followerReport: reports.get(follower), reachesOthers, demoted };
+    const removal = { owner, follower, reports, reachesOthers, demoted };
     return create(HealthResponseSchema, {
       index: BigInt(applied.index),
       isDemoted: demotedIn(records).includes(node),
