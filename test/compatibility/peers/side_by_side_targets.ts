@@ -55,7 +55,13 @@ const longScripts: Readonly<Record<string, Script>> = {
   ahead: (count, response) => say(response, `a ${count} ${Date.now() + aheadMs}\nb ${count}\n`),
 };
 
-export const sideScripts: Readonly<Record<string, Script>> = { ...scripts, ...longScripts };
+export const sideScripts: Readonly<Record<string, Script>> = {
+  ...scripts,
+  ...longScripts,
+  // Midway between two scrapes at this test's interval, so that one that starts late does not see a further sample.
+  past: (count, response) =>
+    say(response, `a ${count} ${Date.now() - 3_000}\n${count % 3 === 0 ? '' : `b ${count}\n`}`),
+};
 /** Their values depend on the time of the scrape. */
 export const momentary: ReadonlySet<string> = new Set(['clock']);
 /** So slow at times that the scrape is given up. */
