@@ -79,7 +79,7 @@ export class Operator {
     if (clients.has('restore')) {
       this.#backup = await this.#bulk.backUp();
       clients.repeat('backups', 20_000, async () => {
-        if (clients.oneIn(2)) this.#backup = await this.#bulk.backUp();
+        if (clients.oneIn(2)) await this.#renewBackup();
         else await this.#restore(this.#someSeries());
       });
     }
@@ -201,6 +201,18 @@ export class Operator {
     for (const [text] of scrapesOf(series ?? []))
       if (deleted.has(text)) cluster.fault(`${node.id} has the deleted scrape of ${text}`);
     return series !== undefined;
+  }
+
+  /** A backup must be refused until a loss has been accepted, and the operator then keeps the last one. */
+  async #renewBackup(): Promise<void> {
+    const { destroyed, shape } = this.#clients.cluster;
+    try {
+      this.#backup = await this.#bulk.backUp();
+    } catch (error) {
+      const [, shard] = /^shard (\d+): .* Restore a backup/.exec(errorText(error)) ?? [];
+      if (!destroyed.has(Number(shard) % shape.shards)) throw error;
+      this.#clients.count('backups refused');
+    }
   }
 
   async #restore(series: readonly ModelSeries[]): Promise<void> {
