@@ -67,11 +67,13 @@ const shardsOf = ({ cluster }: Clients, gap: KnownGap): number[] =>
 /** Accepts the gaps that the faults have really caused. A loss in a shard that has kept a replica has to end by itself. */
 export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promise<void> {
   const { cluster, world } = clients;
-  const isReal = async ({ cause }: KnownGap): Promise<boolean> => {
+  const isReal = async (gap: KnownGap): Promise<boolean> => {
+    const { cause } = gap;
     if (cause === 'total_restarted') return cluster.wasForkedSince(0);
     // The replica that could have verified a restarted one is gone. The model still requires every sample.
     if (cause === 'unverified') return cluster.causes.has(/^(lose|restoreCopy|damageRaftLog)/, 0);
-    // No history cuts the power of a shard's last replica.
+    // No history cuts the power of a shard's last replica, so the model requires every sample here too.
+    if (cause === 'power_lost') return shardsOf(clients, gap).every((shard) => cluster.inDoubt.has(shard));
     if (cause !== 'not_scraped') return false;
     const atMs = world.clock.nowMs();
     const { data } = await node.answer('up[1d]', { startMs: atMs, endMs: atMs, stepMs: 1, instant: true });
