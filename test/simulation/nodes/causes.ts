@@ -6,9 +6,12 @@ const recoveryMs = 15_000;
 
 /** The faults that can explain a message; the first matching entry counts. Planned moves and splits explain none. */
 const explanations: readonly (readonly [message: RegExp, fault: RegExp])[] = [
+  [
+    /has no quorum|checked without a quorum/,
+    /^(?!join|drain|bucket|stallDisk|stallStores|stallWorker|crashWorker)/,
+  ],
   [/bucket|^results before/, /^bucket$/],
   [/disk damage/, /^(loseWalTail|loseTableBlock|flipBit|restoreCopy)$/],
-  [/has no quorum/, /^(?!join|drain|bucket|stallDisk|stallStores|stallWorker|crashWorker)/],
   [/timed out|deadline/, /^(?!join|drain)/],
   [/./, /^(?!join|drain|bucket)/],
 ];
