@@ -28,6 +28,7 @@ const afterSplitMs = 30_000;
 const catchUpsAtOnce = 8;
 /** While catch-ups go on, joins are collected for this long, because each sends all nodes a new table. */
 const joinPauseMs = 2_000;
+const resendPauseMsMax = 2_000;
 
 const nothingCopied = { resumedShards: 0, wholeShards: 0, bytes: 0 };
 
@@ -66,6 +67,8 @@ export class ReplicaPeer {
   readonly #catchingUp = new Map<Follower, boolean>();
   /** A catch-up that has failed goes behind the others, or shards that the node refuses would keep all slots. */
   readonly #failedMs = new WeakMap<Follower, number>();
+  /** When a follower that has not caught up yet was first and last sent data. */
+  readonly #sentMs = new WeakMap<Follower, readonly [first: number, last: number]>();
   #probes: { readonly list: Probe[]; readonly results: Promise<Map<number, ProbeResult>> } | undefined;
   #roundSinceMs: number | undefined;
   /** What the current round of catch-ups has sent. */
@@ -126,7 +129,10 @@ export class ReplicaPeer {
   /** Resolves when the rate limit allows sending this much. */
   async budget(follower: Follower, message: MoveMessage): Promise<void> {
     await this.#deps.moves.awaitBudget(follower.shard, this.#node, message);
-    if (this.#catchingUp.has(follower)) this.#copied.bytes += message.bytes;
+    if (!this.#catchingUp.has(follower)) return;
+    this.#copied.bytes += message.bytes;
+    const nowMs = this.clock.monotonicMs();
+    this.#sentMs.set(follower, [this.#sentMs.get(follower)?.[0] ?? nowMs, nowMs]);
   }
 
   /** Sends this node's status to its followers' state machines, skipping those that it cannot affect. */
@@ -209,25 +215,34 @@ export class ReplicaPeer {
   endSync(follower: Follower, isDone: boolean): void {
     const isWholeShard = this.#catchingUp.get(follower);
     this.#catchingUp.delete(follower);
-    if (isDone) this.#failedMs.delete(follower);
-    else this.#failedMs.set(follower, this.clock.monotonicMs());
+    if (isDone) {
+      this.#failedMs.delete(follower);
+      this.#sentMs.delete(follower);
+    } else this.#failedMs.set(follower, this.clock.monotonicMs());
     if (!isDone || isWholeShard === undefined) return;
     this.#copied[isWholeShard ? 'wholeShards' : 'resumedShards']++;
     this.#deps.catchUps.inc();
     this.#startCatchUps();
   }
 
+  /** Data that a node keeps refusing is sent again after pauses that double. */
+  #isDue(follower: Follower): boolean {
+    const [firstMs, lastMs] = this.#sentMs.get(follower) ?? [0, 0];
+    return this.clock.monotonicMs() - lastMs >= Math.min(lastMs - firstMs, resendPauseMsMax);
+  }
+
   #startCatchUps(): void {
     for (const follower of this.#catchingUp.keys()) if (follower.isClosed) this.#catchingUp.delete(follower);
     while (this.#catchingUp.size < catchUpsAtOnce) {
-      const next = this.#waiting.pop();
+      const index = this.#waiting.findLastIndex(({ follower }) => this.#isDue(follower));
+      const [next] = index < 0 ? [] : this.#waiting.splice(index, 1);
       if (next === undefined) break;
       const event: Event = { type: 'turn', follower: next.follower };
       if (next.follower.isClosed || next.actor.tell({ type: 'event', event }) !== 'queued') continue;
       this.#catchingUp.set(next.follower, false);
       this.#roundSinceMs ??= this.clock.monotonicMs();
     }
-    if (this.#catchingUp.size > 0 || this.#roundSinceMs === undefined) return;
+    if (this.#catchingUp.size + this.#waiting.length > 0 || this.#roundSinceMs === undefined) return;
     const seconds = (this.clock.monotonicMs() - this.#roundSinceMs) / 1000;
     if (this.#copied.resumedShards + this.#copied.wholeShards + this.#copied.bytes > 0)
       this.#deps.log.info({ node: this.#node, ...this.#copied, seconds }, 'Replica caught up');

@@ -189,6 +189,13 @@ export const testedMutations: readonly Mutation[] = [
     'regression',
     'test/simulation/nodes/regressions.test.ts',
     [
+      'refused records are resent at once',
+      'storage/replication/replica_peer',
+      'resendPauseMsMax = 2_000',
+      'resendPauseMsMax = 0',
+      'every tick',
+    ],
+    [
       'deleted scrapes are a gap',
       'actors/scrape/scrape_gaps',
       'this.#deps.view.deletions.after(0)',

@@ -1,8 +1,10 @@
 /** Faults that random histories have found, each staged directly. `npm run test:mutations` runs them with their fix removed. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClockMonitor } from '../../../src/cluster/clocks/clock_monitor.ts';
 import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
+import { ReplicaPeer } from '../../../src/storage/replication/replica_peer.ts';
 import { type ClusterShape, VirtualCluster } from './cluster.ts';
 import { ledgerBatch } from './ledger.ts';
 import type { VirtualNode } from './node.ts';
@@ -51,4 +53,23 @@ test('a node that starts with a wrong clock refuses no sample before it has comp
       await cluster.pause(200);
     }
     assert.deepEqual([statuses.has(204), statuses.has(400)], [true, false]);
+  }));
+
+test('records that a returning node does not take are not sent again at every tick', ({ mock }) =>
+  stage({}, async (cluster, node) => {
+    const other = cluster.nodes.find((one) => one !== node) as VirtualNode;
+    node.kill();
+    await cluster.pause(5_000);
+    await other.ingest(ledgerBatch(instances, cluster.world.clock.nowMs()));
+    const sends = mock.method(ReplicaPeer.prototype, 'sendBulk', async () => {
+      throw new Error('refused');
+    });
+    await node.start();
+    await cluster.pause(10_000);
+    const shards = cluster.table.shards.filter(({ replicas }) => replicas.includes(node.id));
+    const attempts = sends.mock.callCount() / shards.length;
+    assert.ok(attempts >= 4 && attempts <= 10, `${attempts} attempts`);
+    sends.mock.restore();
+    await cluster.pause(3_500);
+    assert.ok(cluster.table.shards.every(({ inSync }) => inSync.length === 2));
   }));
