@@ -327,6 +327,11 @@ export class VirtualNode {
     await new Promise<unknown>((resolve, reject) => {
       life.process.onEnd(() => resolve(undefined));
       life.process.enter(() => void life.services.applier.apply(config).then(resolve, reject));
+    }).catch(async (error: Error) => {
+      // The operator sees that the reload failed because a worker crashed, and repeats it.
+      if (!/^connection to worker-\d+ is lost$/.test(error.message)) throw error;
+      await delay(this.#parts.world.clock, 1_000);
+      await this.reload({});
     });
   }
 
