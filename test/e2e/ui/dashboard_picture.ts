@@ -20,6 +20,7 @@ try {
   const viewport = { width: 1360, height: 790 };
   const { page } = await openPage(browser, { viewport, deviceScaleFactor: 1.5, colorScheme: 'dark' });
   await page.goto(`http://localhost:${port}/?refresh=`);
+  await page.getByRole('button', { name: 'Hide' }).click();
   await page.locator('canvas').nth(4).waitFor();
   await page.locator('body:not(:has([aria-busy=true]))').waitFor();
   await page.screenshot({ path: path('docs/images/dashboard.png') });
