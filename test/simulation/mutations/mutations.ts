@@ -31,11 +31,8 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'forgets its vote on restart',
-    edits: [
-      { file: core, find: 'this.#vote = stored.hardState.vote', replace: "this.#vote = ''" },
-      // Waiting after a restart hides it nearly always: few requests for votes are that late.
-      { file: core, find: 'stored.hardState.term > 0 ? settings.options.electionTicks : 0', replace: '0' },
-    ],
+    edits: [{ file: core, find: 'this.#vote = stored.hardState.vote', replace: "this.#vote = ''" }],
+    test: 'src/cluster/raft/raft_core.test.ts',
   },
   {
     name: 'votes for a candidate whose log lacks entries',
