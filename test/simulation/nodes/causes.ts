@@ -10,7 +10,7 @@ const explanations: readonly (readonly [message: RegExp, fault: RegExp])[] = [
     /has no quorum|checked without a quorum/,
     /^(?!join|drain|bucket|stallDisk|stallStores|stallWorker|crashWorker)/,
   ],
-  [/bucket|^results before/, /^bucket$/],
+  [/bucket(?! \(the replica is not in sync)|^results before/, /^bucket$/],
   [/disk damage/, /^(loseWalTail|loseTableBlock|flipBit|restoreCopy)$/],
   [/timed out|deadline/, /^(?!join|drain)/],
   [/./, /^(?!join|drain|bucket)/],
