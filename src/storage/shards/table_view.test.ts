@@ -40,6 +40,16 @@ test('a shard on one live node is read whole, on several as raw series with the 
   ]);
 });
 
+test('a node with samples that the table does not list is read too, or named as missing', () => {
+  const members = { live, isSettled: () => true, unlisted: ['b', 'dead'] };
+  const { scattered, missing } = assignmentOf({ version: 1, shards: [entry('a', [])] }, members);
+  assert.deepEqual(scattered, [
+    { nodeId: 'a', shards: [0] },
+    { nodeId: 'b', shards: [0] },
+  ]);
+  assert.deepEqual(missing, [{ nodeId: 'dead', shards: [0], isSettled: true }]);
+});
+
 test('no shard is read whole on one node and raw on another', () => {
   const { whole, scattered } = assignmentOf(table, { live, isSettled: () => true });
   const raw = new Set(scattered.flatMap(({ shards }) => shards));

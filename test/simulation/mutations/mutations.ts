@@ -46,6 +46,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'commits an entry of an older term by counting',
+    test: 'src/cluster/raft/raft_core.test.ts',
     edits: [{ file: core, find: ' || this.#log.termAt(index) !== this.#term', replace: '' }],
   },
   {
@@ -116,6 +117,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'helps to replace a leader that it hears from',
+    test: 'src/cluster/raft/raft_core.test.ts',
     edits: [
       {
         file: core,
@@ -130,6 +132,8 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'reads without asking a majority',
+    test: 'test/simulation/scenarios/raft_group.test.ts',
+    testName: 'confirms a read',
     edits: [{ file: 'control/group_node.ts', find: '(this.#raft?.heardMs ?? 0) > afterMs', replace: 'true' }],
   },
   {
@@ -144,6 +148,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'promises itself to two births',
+    test: 'src/cluster/raft/bootstrap.test.ts',
     edits: [
       { file: 'raft/bootstrap.ts', find: 'promise === undefined && this.#attempt', replace: 'this.#attempt' },
     ],
@@ -276,6 +281,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'answers: what the table does not know of is read nowhere',
+    test: 'src/storage/shards/table_view.test.ts',
     edits: [
       { file: tableView, find: 'unlisted.filter((node) => ', replace: 'unlisted.filter((node) => false && ' },
     ],

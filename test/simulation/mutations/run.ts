@@ -80,7 +80,6 @@ function miss(copy: string, mutation: Mutation): string | undefined {
       ? unlessItAlwaysFails(copy, words)
       : `the run failed: ${stdout}${stderr}`;
   }
-  // The rarest fault, a forgotten vote, takes about 2,000 seeds to show.
   const [simulator, seedsMax] = dataMutations.includes(mutation) ? [wholeNodes, 200] : [controlPlane, 5_000];
   const seeds = values.seeds ?? seedsMax;
   const { status, stdout, stderr } = runMutated(copy, mutation, [

@@ -48,6 +48,19 @@ test('figure 3.6: what a deposed leader could not commit gives way to the log of
   scenario.expectWritten(3, all);
 });
 
+test('section 6.4: a leader confirms a read only once a majority has responded after it', () => {
+  const { scenario, all, leader } = fiveVoters();
+  const group = scenario.node(leader).group ?? assert.fail('no group');
+  const point = group.readPoint ?? assert.fail('no leader');
+  assert.equal(group.confirms(point), undefined);
+  scenario.tick(1);
+  assert.equal(group.confirms(point), true);
+  scenario.split([leader], without(all, leader));
+  const late = group.readPoint ?? assert.fail('no leader');
+  scenario.tick(5);
+  assert.equal(group.confirms(late), false);
+});
+
 test('section 3.4: a minority commits nothing, and the quorum continues', () => {
   const { scenario, all, leader } = fiveVoters();
   const few = [leader, ...without(all, leader).slice(0, 1)];
