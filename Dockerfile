@@ -9,12 +9,11 @@ FROM dependencies AS build
 COPY tsconfig.json ./
 COPY ui ./ui
 COPY docs ./docs
-COPY src/server/dashboards ./src/server/dashboards
+COPY src ./src
 RUN node_modules/.bin/vite build ui
 COPY bin ./bin
 COPY build ./build
 COPY proto ./proto
-COPY src ./src
 COPY deploy ./deploy
 COPY LICENSE ./
 # The files of the archive, with Node.js.
