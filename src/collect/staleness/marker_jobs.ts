@@ -22,6 +22,8 @@ type Find = (search: Search) => Promise<WriteBatch | undefined>;
 /** In writers. Markers are less urgent than the work that a busy worker has. */
 const window = { targetMs: 100, min: 2, max: 8 };
 const retryPausesMs = [2_000, 10_000, 45_000];
+/** Short, because once reads are complete again, queries return the ended series without a warning. */
+const withheldPauseMs = 3_000;
 
 export class MarkerJobs {
   readonly #deps: MarkerDeps;
@@ -42,27 +44,35 @@ export class MarkerJobs {
 
   /** Stores the markers that `find` returns. Never rejects. */
   async run(writer: Writer, find: Find, signal: AbortSignal, onRetry?: () => void): Promise<void> {
-    const { clock, log } = this.#deps;
-    for (let attempt = 0; !signal.aborted; attempt++) {
-      const pauseMs = retryPausesMs[attempt];
+    const { clock, log, lookbackMs } = this.#deps;
+    const endMs = clock.monotonicMs() + lookbackMs;
+    const pausesMs = [...retryPausesMs];
+    while (!signal.aborted) {
       try {
-        if (await this.#attempt(writer, find, signal)) return;
+        const outcome = await this.#attempt(writer, find, signal);
+        if (outcome === 'done') return;
+        if (outcome === 'withheld' && clock.monotonicMs() < endMs) pausesMs.unshift(withheldPauseMs);
       } catch (error) {
-        if (pauseMs === undefined && !signal.aborted) {
+        if (pausesMs.length === 0 && !signal.aborted) {
           log.warn(
             { selector: Object.fromEntries(writer.selector), err: errorText(error) },
             'Failed to write staleness markers; ended series remain visible for the lookback delta',
           );
         }
       }
+      const pauseMs = pausesMs.shift();
       if (pauseMs === undefined) return;
       onRetry?.();
       await pause(clock, pauseMs, signal);
     }
   }
 
-  /** Resolves with whether all shards could be read. */
-  async #attempt(writer: Writer, find: Find, signal: AbortSignal): Promise<boolean> {
+  /** Withholds the markers of an incomplete read: the missing part may have newer samples, which they would replace. */
+  async #attempt(
+    writer: Writer,
+    find: Find,
+    signal: AbortSignal,
+  ): Promise<'done' | 'incomplete' | 'withheld'> {
     const { clock, lookbackMs, append } = this.#deps;
     let isComplete = true;
     const read = async (request: SeriesRequest): Promise<readonly SeriesColumns[]> => {
@@ -87,10 +97,13 @@ export class MarkerJobs {
         signal,
         isRuleResult,
       });
-      if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) await append(markers);
+      if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) {
+        if (!isComplete) return 'withheld';
+        await append(markers);
+      }
     } finally {
       ticket.leave();
     }
-    return isComplete;
+    return isComplete ? 'done' : 'incomplete';
   }
 }

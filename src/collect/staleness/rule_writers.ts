@@ -72,14 +72,17 @@ export function gapSeriesOf({ selector: [names, ...others] }: RuleWriter): NonNu
 
 /** The rule writers of the whole configuration, wherever they run. */
 export class ConfiguredRules {
-  readonly #ids = new Set<string>();
+  /** By ID. `former` is the writer before its schedule last changed. */
+  readonly #writers = new Map<string, { writer: RuleWriter; former: RuleWriter | undefined }>();
   readonly #byMetric = new Map<string, RuleWriter[]>();
   /** The longest interval of the writers with a selector. */
   readonly #intervals = new Map<string, number>();
 
-  constructor(groups: readonly GroupOutput[]) {
+  constructor(groups: readonly GroupOutput[], before?: ConfiguredRules) {
     for (const writer of new Set(groups.flatMap(ruleWriters))) {
-      this.#ids.add(writer.id);
+      const old = before === undefined ? undefined : before.#writers.get(writer.id);
+      const isSame = old?.writer.intervalMs === writer.intervalMs && old.writer.phaseMs === writer.phaseMs;
+      this.#writers.set(writer.id, { writer, former: isSame ? old.former : old?.writer });
       const name = writer.selector[0]?.[1][0] ?? '';
       if (this.#byMetric.get(name)?.push(writer) === undefined) this.#byMetric.set(name, [writer]);
       const text = JSON.stringify(writer.selector);
@@ -88,7 +91,13 @@ export class ConfiguredRules {
   }
 
   has({ id }: RuleWriter): boolean {
-    return this.#ids.has(id);
+    return this.#writers.has(id);
+  }
+
+  /** Results on the former schedule may arrive long after the change, as after a network partition. */
+  onFormerSchedule(writer: RuleWriter): RuleWriter | undefined {
+    const former = this.#writers.get(writer.id)?.former;
+    return former && { ...writer, intervalMs: former.intervalMs, phaseMs: former.phaseMs };
   }
 
   /** Whether a rule, other than the writer `exceptId`, may have written the series, at `timeMs` if that is given. */

@@ -31,6 +31,8 @@ class World {
   owner: Staleness | undefined;
   isAvailable = true;
   reads = 0;
+  /** Samples of this metric after the start are on a node that cannot be reached. */
+  hidden: string | undefined;
 
   /** Starts a node that takes the shard over. */
   takeOver(hasAllTargets = true): Staleness {
@@ -55,7 +57,13 @@ class World {
         read: async ({ matchers }) => {
           this.reads++;
           const found = [...this.#series.values()].filter(({ labels }) => matchesAll(matchers, labels));
-          return { series: found.map(columnsOf), isIncomplete: false };
+          const series = found.map(({ labels, samples }) =>
+            columnsOf({
+              labels,
+              samples: labels.get('__name__') === this.hidden ? samples.slice(0, 1) : samples,
+            }),
+          );
+          return { series, isIncomplete: this.hidden !== undefined };
         },
         append: async (batch) => this.#append(batch),
       },
@@ -169,6 +177,17 @@ test('a removed target is marked an interval later, as of its next scrape, and l
   await world.scheduler.runFor(1);
   assert.deepEqual(world.markers, ['a@10000', 'h@10000 histogram', `${heartbeat}@10000`]);
   assert.equal(world.list.size, 0);
+});
+
+test('markers wait for a complete read, since the missing part may have newer samples', async () => {
+  const { world } = await scrapedOnce(['live', 'ended']);
+  world.takeOver();
+  world.hidden = 'live';
+  await world.scrape(world.open(target), ['live'], 90_000);
+  assert.deepEqual(world.markers, []);
+  world.hidden = undefined;
+  await world.scheduler.runFor(3_000);
+  assert.deepEqual(world.markers, ['ended@4000']);
 });
 
 test('a successor marks only what its first scrape lacks, on the same node or another', async () => {
@@ -300,6 +319,19 @@ test('a renamed group gets time to continue its series, even with a longer inter
   assert.deepEqual(world.markers, []);
   await world.run(world.open(writerOf(after)), ['r'], { continued: 'yes' });
   assert.deepEqual(world.markers, ['r@10000']);
+});
+
+test("a result on a rule's former schedule is marked when a handoff brings it", async () => {
+  const world = new World();
+  const after = groupOf(world, 'g', 0);
+  const node = world.takeOver();
+  for (const group of [groupOf(world, 'g', 0, 3_000), after, after]) node.setRules([group]);
+  const lease = world.open(writerOf(after));
+  await world.run(lease, ['r'], {});
+  world.write({ __name__: 'r', side: 'other' }, 1, world.startMs + 3_000);
+  node.received(new Set([0]));
+  await world.run(lease, ['r'], {});
+  assert.deepEqual(world.markers, ['r@6000']);
 });
 
 test('a selector covers all series of a target, and leaves out labels with many values', () => {

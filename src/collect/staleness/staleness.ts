@@ -114,7 +114,7 @@ export class Staleness {
 
   /** All configured groups, wherever they run. */
   setRules(groups: readonly GroupOutput[]): void {
-    this.#rules = new ConfiguredRules(groups);
+    this.#rules = new ConfiguredRules(groups, this.#rules);
     this.#configuredSinceMs ??= this.#deps.clock.monotonicMs();
     this.review();
   }
@@ -232,7 +232,8 @@ export class Staleness {
     if (running.isListed && running.searchesLeft === 0) return undefined;
     const writer = instance.spec.describe();
     if (!running.isListed) this.#list(running, instance.spec, writer);
-    const { former = writer } = running;
+    const rescheduled = writer.kind === 'rule' ? this.#rules?.onFormerSchedule(writer) : undefined;
+    const { former = rescheduled ?? writer } = running;
     const writers = searchText(former) === searchText(writer) ? [writer] : [writer, former];
     const untilMs = completedMs(running);
     if (running.searchesLeft === 0 || untilMs === undefined) return undefined;

@@ -21,7 +21,7 @@ export const dataMutations: readonly Mutation[] = [
       'skips fencing',
       follower('return entry.epoch > epoch || entry.owner === self || !isReplica;', 'return false;'),
     ),
-    test: 'test/simulation/nodes/fencing.test.ts',
+    test: 'src/storage/replication/followed_shards.test.ts',
   },
   broken(
     'gives up on a late replica and does not shrink the set',

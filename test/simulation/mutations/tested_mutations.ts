@@ -14,6 +14,12 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
 export const testedMutations: readonly Mutation[] = [
   ...noticedBy(
     'regression',
+    'src/collect/staleness/staleness.test.ts',
+    ['markers miss a former schedule', 'collect/staleness/staleness', 'rescheduled ?? ', ''],
+    ['markers follow an incomplete read', 'collect/staleness/marker_jobs', 'if (!isComplete)', 'if (false)'],
+  ),
+  ...noticedBy(
+    'regression',
     'test/simulation/nodes/authority.test.ts',
     [
       'a restart ends the doubt',
