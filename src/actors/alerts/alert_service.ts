@@ -138,7 +138,9 @@ export class AlertService {
     this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
-      hasLeader: () => !this.#isStopped && deps.cluster.raft.leader() !== undefined,
+      // Raft names this node as the leader before it reports that, and the stand-in must not hand off to itself.
+      hasLeader: () =>
+        !this.#isStopped && this.#term?.role !== 'standIn' && deps.cluster.raft.leader() !== undefined,
       sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
       sendLate: (sends) => this.#askNotifier((replyTo) => ({ type: 'sentLate', sends, replyTo })),
       sendAlerts: (alerts, consumer) =>
