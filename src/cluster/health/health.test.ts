@@ -4,7 +4,7 @@ import type { Member } from '../gossip/types.ts';
 import { diagnose } from './diagnosis.ts';
 import type { HealthReport, WaitKind } from './evidence.ts';
 import { HealthKeeper } from './health_keeper.ts';
-import type { HealthRecord } from './health_records.ts';
+import { type HealthRecord, unreachableFrom } from './health_records.ts';
 import { Removals } from './removals.ts';
 
 /** By node, then by kind of wait or by peer. Any other wait takes 2 ms. */
@@ -61,6 +61,7 @@ class Leader {
   run(seconds: number, waits: Waits = {}): string {
     const ids = [...'abc'];
     const facts = {
+      hasTrials: true,
       members: ids.map(
         (id) =>
           ({
@@ -134,6 +135,15 @@ test('the record of a node that has stalled follows when it is only slow', () =>
   leader.run(3, { b: { wal: 5_000 } });
   leader.run(32, { b: { wal: 400 } });
   assert.equal(leader.records[0]?.waitMs, 400);
+});
+
+test('a node that has stalled is still read if it fails its trial only by being slow', () => {
+  const leader = new Leader();
+  leader.run(3, { b: { worker: 6_000 } });
+  assert.deepEqual(unreachableFrom('a', leader.records), ['b']);
+  leader.run(8);
+  leader.run(2, { b: { worker: 400 } });
+  assert.deepEqual([leader.records[0]?.trial, unreachableFrom('a', leader.records)], ['failed', []]);
 });
 
 test('a demoted node that has died makes room for another', () => {

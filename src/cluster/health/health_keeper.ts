@@ -140,7 +140,8 @@ export class HealthKeeper {
       record = { ...finding, state: 'demoted', probationMs: doubledMs, startedAtMs };
     } else if (saysMore(finding, record) || this.#msSince(this.#symptomMs, id, nowMs) > probationMs.first)
       record = { ...record, ...finding };
-    if (record.trial === 'running') record = { ...record, trial: 'failed' };
+    // The former symptom had ended. If it stayed in the record, queries would skip a node that responds.
+    if (record.trial === 'running') record = { ...record, ...finding, trial: 'failed' };
     this.#unwellMs.set(id, nowMs);
     if (finding.symptom === record.symptom && (isFailing(finding) || !isFailing(record)))
       this.#symptomMs.set(id, nowMs);
