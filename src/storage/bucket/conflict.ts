@@ -2,6 +2,7 @@
  * Detects that a copy of this cluster has written to the bucket: a clone of its data directories, or the cluster itself before
  * it was restored from volume snapshots. Both have the same claim, but each Raft group knows only its own drafts.
  */
+
 import { type BucketClaim, draftsMax } from '../../cluster/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { conflictText, refusal } from './bucket_objects.ts';
@@ -10,6 +11,7 @@ import type { ParsedName } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 
 const checkIntervalMs = 3_600_000;
+const rejoinMs = 20_000;
 
 /**
  * Whether a manifest of that shard, or of any, is a copy's. No pointer passes such a manifest, so earlier revisions need no
@@ -36,6 +38,15 @@ export async function hasConflict(
   return claim?.hasConflict === true || listed.some(isForeign);
 }
 
+/** Members that a recovery gave up can return with a quorum of their own, shortly before they find the recovered group. */
+async function rejoins({ view, clock }: BucketParts, generation: number): Promise<boolean> {
+  const hasRejoined = (): boolean => view.state.bucket?.generation === generation;
+  const missesMember = view.table.shards.some(({ replicas }) => replicas.some((id) => !view.isLive(id)));
+  const endMs = clock.monotonicMs() + (missesMember ? rejoinMs : 0);
+  while (!hasRejoined() && clock.monotonicMs() < endMs) await view.changed(1_000);
+  return hasRejoined();
+}
+
 /** Records a conflict in the Raft group and in the bucket, which stops both clusters. Throws CodedError `bucket_refused`. */
 export async function assertSoleWriter(
   parts: BucketParts,
@@ -55,6 +66,8 @@ export async function assertSoleWriter(
     objects.assertSameClaim(stored, own);
     if (!isFound && !stored.hasConflict) return;
   }
+  if (isRecoveredCopy && !own.hasConflict && (await rejoins(parts, stored.generation)))
+    return assertSoleWriter(parts, await raft.sync(), onlyShard);
   const now = await (own.hasConflict
     ? raft.sync()
     : raft.change({ type: 'conflict', revision: own.revision }));

@@ -172,6 +172,36 @@ test('another cluster is refused, and can adopt the bucket with its splits and d
   });
 });
 
+test('members that a recovery gave up, and that return with a quorum, are no copy of the cluster', () =>
+  BucketScene.run({ nodes: 3, copies: 3, shards: 1 }, async (scene) => {
+    const { cluster } = scene;
+    await scene.import([60]);
+    await scene.untilMoved();
+    const [survivor, ...gone] = cluster.nodes as [VirtualNode, ...VirtualNode[]];
+    for (const node of gone) node.kill();
+    await cluster.pause(10_000);
+    await survivor.use(({ recovery }) =>
+      recovery.run(
+        gone.map(({ id }) => id),
+        true,
+      ),
+    );
+    await scene.import([5]);
+    await scene.untilMoved();
+    cluster.network.cut(survivor.id);
+    await Promise.all(gone.map((node) => node.start()));
+    for (let second = 0; second < 12; second++) {
+      await cluster.pause(1_000);
+      void gone[0]
+        ?.query('count_over_time({__name__!=""}[90d])', cluster.world.clock.nowMs())
+        .catch(() => undefined);
+    }
+    cluster.network.mend(survivor.id);
+    await cluster.pause(60_000);
+    assert.doesNotMatch(new TextDecoder().decode(cluster.bucket.objects.get('cluster.json')), /hasConflict/);
+    await scene.expect(2 * day);
+  }));
+
 test('cluster recover restores the pointers that the surviving Raft log lacks', () =>
   BucketScene.run({ nodes: 3, shards: 1 }, async (scene) => {
     const { cluster } = scene;
