@@ -1,4 +1,4 @@
-/** Ways to break the data plane, each as the smallest change of its source. The simulator of whole nodes has to catch every one. */
+/** Ways to break the data plane, each as the smallest change of its source. The simulator of whole nodes has to catch each one that names no test. */
 import type { Edit, Mutation } from './mutations.ts';
 
 const inSource =
@@ -23,15 +23,18 @@ export const dataMutations: readonly Mutation[] = [
     ),
     test: 'src/storage/replication/followed_shards.test.ts',
   },
-  broken(
-    'gives up on a late replica and does not shrink the set',
-    owner(
-      'const isMember = isInSync(state, follower);',
-      'if (isLate) return release(state, follower); const isMember = isInSync(state, follower);',
+  {
+    ...broken(
+      'gives up on a late replica and does not shrink the set',
+      owner(
+        'const isMember = isInSync(state, follower);',
+        'if (isLate) return release(state, follower); const isMember = isInSync(state, follower);',
+      ),
+      // The ledger has to notice, not the assertion.
+      progress('check(state, !isInSync(state, follower), ', 'check(state, true, '),
     ),
-    // The ledger has to notice, not the assertion.
-    progress('check(state, !isInSync(state, follower), ', 'check(state, true, '),
-  ),
+    test: 'src/storage/replication/replication.test.ts',
+  },
   broken(
     'a replica joins before it has caught up',
     inSource('storage/replication/sync/follower_sync')('await sync.send(missing);', 'break;'),
@@ -52,21 +55,35 @@ export const dataMutations: readonly Mutation[] = [
     'resumes the WAL too late',
     inSource('storage/tsdb/wal/stamp_log')('- stamp.number + 1);', '- stamp.number + 2);'),
   ),
-  broken('sends the whole shard after every outage', sync('source.isOldest(from);', 'true;')),
-  broken(
-    'trusts an older copy of its disk',
-    inSource('storage/replication/sync/probe')('if (isAhead && ', 'if (false && '),
-  ),
-  broken('stays in sync without its disk', {
-    file: 'control/control_state.ts',
-    find: 'withoutDisk(entry, command.nodeId, this.version > version04)',
-    replace: 'entry',
-  }),
-  broken('stays in sync without what it had not synced', {
-    file: 'disk_reporter.ts',
-    find: 'lostPowerSinceMs !== undefined',
-    replace: 'false',
-  }),
+  {
+    ...broken('sends the whole shard after every outage', sync('source.isOldest(from);', 'true;')),
+    test: 'src/storage/replication/sync/sync.test.ts',
+  },
+  {
+    ...broken(
+      'trusts an older copy of its disk',
+      inSource('storage/replication/sync/probe')('if (isAhead && ', 'if (false && '),
+    ),
+    test: 'test/simulation/nodes/authority.test.ts',
+    testName: 'worker stalls',
+  },
+  {
+    ...broken('stays in sync without its disk', {
+      file: 'control/control_state.ts',
+      find: 'withoutDisk(entry, command.nodeId, this.version > version04)',
+      replace: 'entry',
+    }),
+    test: 'test/simulation/nodes/authority.test.ts',
+    testName: 'empty disk|disk that is lost',
+  },
+  {
+    ...broken('stays in sync without what it had not synced', {
+      file: 'disk_reporter.ts',
+      find: 'lostPowerSinceMs !== undefined',
+      replace: 'false',
+    }),
+    test: 'test/simulation/nodes/power.test.ts',
+  },
   broken(
     'counts a shard at each of its holders',
     tableView('more.length === 0 ? whole : scattered.first', 'whole'),
@@ -98,20 +115,26 @@ export const dataMutations: readonly Mutation[] = [
       "if (message.type === 'awaitDeletions') this.#applyDeletions();\n    if (message.type !== 'event')",
     ),
   ),
-  broken(
-    "model: drops a sender's backlog from before the first stored sample",
-    inSource('storage/ingest/senders/coverage')(
-      'const sinceMs =',
-      'if (before === undefined) return true; const sinceMs =',
+  {
+    ...broken(
+      "model: drops a sender's backlog from before the first stored sample",
+      inSource('storage/ingest/senders/coverage')(
+        'const sinceMs =',
+        'if (before === undefined) return true; const sinceMs =',
+      ),
     ),
-  ),
-  broken(
-    "model: stores one sender's staleness marker of a native histogram",
-    inSource('storage/ingest/senders/sample')(
-      'isStaleAt(columns, at)',
-      'isStaleAt({ values: columns.values }, at)',
+    test: 'src/storage/ingest/senders/sender_choice.test.ts',
+  },
+  {
+    ...broken(
+      "model: stores one sender's staleness marker of a native histogram",
+      inSource('storage/ingest/senders/sample')(
+        'isStaleAt(columns, at)',
+        'isStaleAt({ values: columns.values }, at)',
+      ),
     ),
-  ),
+    test: 'src/storage/ingest/senders/shard_senders.test.ts',
+  },
   broken(
     'model: totals of deltas start again when their job is spread',
     inSource('storage/replication/shard_actor')('earlierTotals: options?.earlierTotals,', ''),

@@ -76,7 +76,7 @@ function miss(copy: string, mutation: Mutation): string | undefined {
     const words = [`--test-name-pattern=${testName}`, test];
     const { status, stdout, stderr } = runMutated(copy, mutation, words);
     if (status === 0) return `not noticed by ${test}`;
-    return stdout.includes('AssertionError')
+    return /AssertionError| FAULT /.test(stdout)
       ? unlessItAlwaysFails(copy, words)
       : `the run failed: ${stdout}${stderr}`;
   }

@@ -14,6 +14,31 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
 export const testedMutations: readonly Mutation[] = [
   ...noticedBy(
     'regression',
+    'src/cluster/health/health.test.ts',
+    [
+      'an ended stall stays on record',
+      'cluster/health/health_keeper',
+      "...finding, trial: 'failed'",
+      "trial: 'failed'",
+    ],
+    ['a flood evicts before it is reported', 'cluster/health/removals', '3 * roundMs', '0'],
+  ),
+  ...noticedBy('regression', 'test/simulation/nodes/bucket.test.ts', [
+    'returning members count as a copy',
+    'storage/bucket/conflict',
+    'rejoinMs = 20_000',
+    'rejoinMs = 0',
+    'no copy',
+  ]),
+  ...noticedBy('regression', 'test/simulation/nodes/alerting.test.ts', [
+    'a stand-in hands off to itself',
+    'actors/alerts/alert_service',
+    "this.#term?.role !== 'standIn'",
+    'true',
+    'last of three.*cutPower',
+  ]),
+  ...noticedBy(
+    'regression',
     'src/collect/staleness/staleness.test.ts',
     ['markers miss a former schedule', 'collect/staleness/staleness', 'rescheduled ?? ', ''],
     ['markers follow an incomplete read', 'collect/staleness/marker_jobs', 'if (!isComplete)', 'if (false)'],
