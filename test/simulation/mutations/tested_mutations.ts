@@ -12,6 +12,13 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'test/simulation/nodes/split_history.test.ts', [
+    "gossip uses up a query's attempts",
+    'query/serving/remote_replicas',
+    'while (this.#view.table',
+    'if (this.#view.table',
+    'forgotten split',
+  ]),
   ...noticedBy(
     'regression',
     'src/cluster/health/health.test.ts',

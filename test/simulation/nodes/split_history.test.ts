@@ -171,7 +171,7 @@ test('results stay exact when nodes return that made a forgotten split under oth
       (await at.query('sum(count_over_time(m[9d]))', scene.nowMs))?.[0]?.values[0]?.[1];
     const expected = `${25 * allLabels.length}`;
     for (let i = 0; i < 40; i++) {
-      assert.equal((await count()) ?? expected, expected);
+      assert.equal((await count().catch((error) => assert.fail(`${error}`))) ?? expected, expected);
       await cluster.pause(250);
     }
     await cluster.whole();
