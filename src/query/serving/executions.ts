@@ -31,6 +31,8 @@ interface Deps {
   readonly log: Logger;
 }
 
+const tableWaitMs = 250;
+
 export class Executions {
   readonly #deps: Deps;
 
@@ -68,16 +70,25 @@ export class Executions {
     return okResponse(encodeBatch(responses));
   }
 
+  async #learnsOf(version: number): Promise<boolean> {
+    const { view, clock } = this.#deps;
+    const endMs = clock.monotonicMs() + tableWaitMs;
+    while (view.table.version < version && clock.monotonicMs() < endMs) await view.changed(tableWaitMs);
+    return view.table.version >= version;
+  }
+
   async #runOne(
     { shards, payload, splits = 0 }: ShardsRequest,
     deadlineMs: number,
     abort: AbortController,
+    mayAwaitTable = true,
   ): Promise<Uint8Array<ArrayBuffer>> {
     const { engine, open, view, clock, log } = this.#deps;
     const own = open(shards);
     const stop = (): void => abort.abort(tooLong());
     let reads: ShardReads | undefined;
     let askedVersion = 0;
+    let isBehind = false;
     let timer = clock.after(deadlineMs, stop);
     const context = {
       engine,
@@ -89,8 +100,8 @@ export class Executions {
       shards: own,
       shardOf: (series: Labels, labels: readonly string[]) => {
         // All shards must check by the same rules, which a newer table may have changed.
-        if (splits > 0 && labels.length === 0 && askedVersion > view.table.version && view.hasQuorum)
-          throw new StaleTableError(askedVersion, view.table.version);
+        isBehind ||= splits > 0 && labels.length === 0 && askedVersion > view.table.version && view.hasQuorum;
+        if (isBehind) throw new StaleTableError(askedVersion, view.table.version);
         return storedShard(view.table, series, labels);
       },
       checkTable: (version: number): void => {
@@ -115,6 +126,9 @@ export class Executions {
         new Pace(clock, abort.signal),
       );
     } catch (error) {
+      // The leader has each table first, so its own retries would keep finding this node behind.
+      if (isBehind && mayAwaitTable && (await this.#learnsOf(askedVersion)) && view.isAt(splits))
+        return await this.#runOne({ shards, payload, splits }, deadlineMs, abort, false);
       // The engine wraps the errors of its storage.
       if (!view.isAt(splits) || (error as Error).cause instanceof StaleTableError)
         return errorResponse(new StaleTableError(table.version, view.table.version));

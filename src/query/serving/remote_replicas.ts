@@ -215,12 +215,8 @@ export class RemoteReplicas implements Replicas {
     return this.#view.avoid(nodeId, shards, silent);
   }
 
-  async newerTable(version: number, signal: AbortSignal): Promise<void> {
+  newerTable(version: number, signal: AbortSignal): Promise<void> {
     if (this.#view.isSplitting) return this.#view.awaitSplits(0, signal);
-    // Gossip updates the view too, and a burst of it must not use up the query's attempts.
-    const { clock } = this.#deps;
-    const endMs = clock.monotonicMs() + newerTableMs;
-    while (this.#view.table.version <= version && !signal.aborted && clock.monotonicMs() < endMs)
-      await this.#view.changed(Math.ceil(endMs - clock.monotonicMs()), signal);
+    return this.#view.table.version > version ? Promise.resolve() : this.#view.changed(newerTableMs, signal);
   }
 }
