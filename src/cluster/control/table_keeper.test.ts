@@ -209,3 +209,19 @@ test('a replica that is down stays in sync while the only other one may have an 
   assert.deepEqual(inSyncAfter([{ ...factsOfId('b'), lacksState: true }, factsOfId('c')]), ['ab', 'bc', 'c']);
   assert.deepEqual(inSyncAfter(facts('b', 'c')), ['b', 'bc', 'c']);
 });
+
+test('a replica takes no shard over before it has reported its empty disk', () => {
+  const alive = (id: string) => ({ id, zone: '', role: 'node', advertiseAddress: id }) as const;
+  const members = [...'abc'].map((id) => ({ ...alive(id), status: 'active' }) as const);
+  for (const entry of [
+    { owner: 'a', epoch: 1, replicas: [...'ac'], inSync: ['a'], holders: [] },
+    { owner: 'b', epoch: 2, replicas: [...'bac'], inSync: ['b'], holders: ['a'] },
+  ])
+    for (const lacksState of [true, false]) {
+      const keeper = new TableKeeper({ shards: 1, copies: 2, replaceTicks: 1_000 });
+      keeper.setAlive([alive('b'), { ...alive('c'), lacksState }]);
+      let table = { version: 1, shards: [entry] };
+      for (let tick = 0; tick < 10; tick++) table = keeper.tick({ table, members }, [])?.table ?? table;
+      assert.equal(table.shards[0]?.owner, lacksState ? 'b' : 'c');
+    }
+});

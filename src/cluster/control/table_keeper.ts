@@ -203,13 +203,15 @@ export class TableKeeper {
 
   /**
    * A replica that returns with an empty disk must first report its loss, which it infers from its pending
-   * handoffs.
+   * handoffs. If it took a shard over before that, it would report that shard as lost too.
    */
   #hasLossToReport({ id, status }: ControlMember, table: ShardTable | undefined): boolean {
     if (status !== 'active' || !this.#lacksState(id)) return false;
-    return (table?.shards ?? []).some(
-      (entry) => hasTemporaryOwner(entry, this.#copies) && entry.holders.includes(id),
-    );
+    return (table?.shards ?? []).some((entry) => {
+      const isBehind = entry.replicas.includes(id) && !entry.inSync.includes(id);
+      if (hasTemporaryOwner(entry, this.#copies)) return isBehind || entry.holders.includes(id);
+      return isBehind && !entry.inSync.some((other) => this.#works(other));
+    });
   }
 
   #ringMembers(members: readonly ControlMember[], table: ShardTable | undefined): readonly RingMember[] {

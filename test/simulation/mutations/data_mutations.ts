@@ -73,8 +73,7 @@ export const dataMutations: readonly Mutation[] = [
       find: 'withoutDisk(entry, command.nodeId, this.version > version04)',
       replace: 'entry',
     }),
-    test: 'test/simulation/nodes/authority.test.ts',
-    testName: 'empty disk|disk that is lost',
+    test: 'src/cluster/disk_reporter.test.ts',
   },
   {
     ...broken('stays in sync without what it had not synced', {
@@ -108,16 +107,20 @@ export const dataMutations: readonly Mutation[] = [
     'each node has offsets of its own',
     scrapes('xxHash64([deps.clusterName])', 'xxHash64([view.self])'),
   ),
-  broken(
-    'model: a replica applies a missed deletion to what was written after it',
-    inSource('storage/replication/shard_actor')(
-      "this.#applyDeletions();\n    if (message.type !== 'event')",
-      "if (message.type === 'awaitDeletions') this.#applyDeletions();\n    if (message.type !== 'event')",
-    ),
-  ),
   {
     ...broken(
-      "model: drops a sender's backlog from before the first stored sample",
+      'a replica applies a missed deletion to what was written after it',
+      inSource('storage/replication/shard_actor')(
+        "this.#applyDeletions();\n    if (message.type !== 'event')",
+        "if (message.type === 'awaitDeletions') this.#applyDeletions();\n    if (message.type !== 'event')",
+      ),
+    ),
+    test: 'test/simulation/nodes/deletion.test.ts',
+    testName: 'a restore after a deletion',
+  },
+  {
+    ...broken(
+      "drops a sender's backlog from before the first stored sample",
       inSource('storage/ingest/senders/coverage')(
         'const sinceMs =',
         'if (before === undefined) return true; const sinceMs =',
@@ -127,7 +130,7 @@ export const dataMutations: readonly Mutation[] = [
   },
   {
     ...broken(
-      "model: stores one sender's staleness marker of a native histogram",
+      "stores one sender's staleness marker of a native histogram",
       inSource('storage/ingest/senders/sample')(
         'isStaleAt(columns, at)',
         'isStaleAt({ values: columns.values }, at)',
@@ -135,8 +138,12 @@ export const dataMutations: readonly Mutation[] = [
     ),
     test: 'src/storage/ingest/senders/shard_senders.test.ts',
   },
-  broken(
-    'model: totals of deltas start again when their job is spread',
-    inSource('storage/replication/shard_actor')('earlierTotals: options?.earlierTotals,', ''),
-  ),
+  {
+    ...broken(
+      'totals of deltas start again when their job is spread',
+      inSource('storage/replication/shard_actor')('earlierTotals: options?.earlierTotals,', ''),
+    ),
+    test: 'test/simulation/nodes/gaps.test.ts',
+    testName: 'job was spread',
+  },
 ];

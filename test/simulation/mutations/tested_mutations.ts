@@ -12,11 +12,17 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'src/cluster/control/table_keeper.test.ts', [
+    'an unreported empty disk takes a shard over',
+    'cluster/control/table_keeper',
+    'const isBehind = ',
+    'const isBehind = false && ',
+  ]),
   ...noticedBy('regression', 'test/simulation/nodes/split_history.test.ts', [
-    "gossip uses up a query's attempts",
-    'query/serving/remote_replicas',
-    'while (this.#view.table',
-    'if (this.#view.table',
+    'a node that is one table behind fails a query',
+    'query/serving/executions',
+    'mayAwaitTable = true',
+    'mayAwaitTable = false',
     'forgotten split',
   ]),
   ...noticedBy(
