@@ -274,3 +274,11 @@ test('a forgotten member stays forgotten when it returns, and nobody waits for i
   assert.deepEqual(group.state.apply({ kind: 'holderFound', shards: [0], nodeId: 'b' }), []);
   assert.equal(group.statuses, 'a active, b forgotten');
 });
+
+test('a node that reports an empty disk is no longer in sync', () => {
+  const state = new ControlState();
+  const shards = [{ owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [] }];
+  state.apply({ kind: 'setTable', table: { version: 1, shards }, members: [] });
+  state.apply({ kind: 'diskLost', nodeId: 'a', version: 1 });
+  assert.deepEqual([state.table?.shards[0]?.owner, state.table?.shards[0]?.inSync], ['b', ['b']]);
+});

@@ -73,7 +73,7 @@ export const dataMutations: readonly Mutation[] = [
       find: 'withoutDisk(entry, command.nodeId, this.version > version04)',
       replace: 'entry',
     }),
-    test: 'src/cluster/disk_reporter.test.ts',
+    test: 'src/cluster/control/control_state.test.ts',
   },
   {
     ...broken('stays in sync without what it had not synced', {
@@ -87,10 +87,14 @@ export const dataMutations: readonly Mutation[] = [
     'counts a shard at each of its holders',
     tableView('more.length === 0 ? whole : scattered.first', 'whole'),
   ),
-  broken(
-    'answers by an old table and does not say so',
-    inSource('actors/query/query_service')('!(await this.#ready(left()))', 'false'),
-  ),
+  {
+    ...broken(
+      'answers by an old table and does not say so',
+      inSource('actors/query/query_service')('!(await this.#ready(left()))', 'false'),
+    ),
+    test: 'test/simulation/nodes/regressions.test.ts',
+    testName: 'wakes cut off',
+  },
   broken(
     'a former owner goes on scraping',
     scrapes('(isLocal || this.#view.owns(shard)) && ', ''),

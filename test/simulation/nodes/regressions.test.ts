@@ -73,3 +73,21 @@ test('records that a returning node does not take are not sent again at every ti
     await cluster.pause(3_500);
     assert.ok(cluster.table.shards.every(({ inSync }) => inSync.length === 2));
   }));
+
+test('a node that wakes cut off warns that its shard table may be old', () =>
+  stage({ copies: 3 }, async (cluster, node) => {
+    const other = cluster.nodes.find((one) => one !== node) as VirtualNode;
+    node.pause();
+    cluster.network.cut(node.id);
+    await cluster.pause(20_000);
+    const atMs = cluster.world.clock.nowMs();
+    assert.equal((await other.ingest(ledgerBatch(instances, atMs))).unavailable, 0);
+    node.resume();
+    const { warnings } = await node.answer('ledger', {
+      startMs: atMs,
+      endMs: atMs,
+      stepMs: 1,
+      instant: true,
+    });
+    assert.match(String(warnings), /has no quorum/);
+  }));
