@@ -5,6 +5,8 @@ import type { BucketParts } from './parts.ts';
 
 /** A query reads one shard after another, and must not repeat a failed check for each. */
 const retryMs = 2_000;
+/** A listing may take far longer than a query should wait. It goes on, and counts if it succeeds. */
+const waitMs = 15_000;
 
 export class RestoreCheck {
   hasFailed = false;
@@ -25,7 +27,7 @@ export class RestoreCheck {
 
   run(): Promise<void> {
     const { clock } = this.#parts;
-    this.#last ??= this.#check().catch((error: unknown) => {
+    this.#last ??= this.#checkInTime().catch((error: unknown) => {
       this.hasFailed = true;
       clock.after(retryMs, () => {
         this.#last = undefined;
@@ -33,6 +35,14 @@ export class RestoreCheck {
       throw error;
     });
     return this.#last;
+  }
+
+  #checkInTime(): Promise<void> {
+    const { promise: late, reject } = Promise.withResolvers<never>();
+    const timer = this.#parts.clock.after(waitMs, () =>
+      reject(new Error('its manifests are still being checked')),
+    );
+    return Promise.race([this.#check(), late]).finally(() => timer.cancel());
   }
 
   async #check(): Promise<void> {

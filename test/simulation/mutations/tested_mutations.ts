@@ -36,13 +36,24 @@ export const testedMutations: readonly Mutation[] = [
     ],
     ['a flood evicts before it is reported', 'cluster/health/removals', '3 * roundMs', '0'],
   ),
-  ...noticedBy('regression', 'test/simulation/nodes/bucket.test.ts', [
-    'returning members count as a copy',
-    'storage/bucket/conflict',
-    'rejoinMs = 20_000',
-    'rejoinMs = 0',
-    'no copy',
-  ]),
+  ...noticedBy(
+    'regression',
+    'test/simulation/nodes/bucket.test.ts',
+    [
+      'a hung listing holds up queries',
+      'storage/bucket/restore_check',
+      '15_000',
+      '1e9',
+      'listing that hangs',
+    ],
+    [
+      'returning members count as a copy',
+      'storage/bucket/conflict',
+      'rejoinMs = 20_000',
+      'rejoinMs = 0',
+      'no copy',
+    ],
+  ),
   ...noticedBy('regression', 'test/simulation/nodes/alerting.test.ts', [
     'a stand-in hands off to itself',
     'actors/alerts/alert_service',

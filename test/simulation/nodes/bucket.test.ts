@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { BucketClient } from '../../../src/storage/bucket/client.ts';
 import { BucketScene, samplesPerDay as day, flags } from './bucket_scene.ts';
 import type { VirtualNode } from './node.ts';
 
@@ -200,6 +201,18 @@ test('members that a recovery gave up, and that return with a quorum, are no cop
     await cluster.pause(60_000);
     assert.doesNotMatch(new TextDecoder().decode(cluster.bucket.objects.get('cluster.json')), /hasConflict/);
     await scene.expect(2 * day);
+  }));
+
+test('a listing that hangs after a start gives a warning, and is repeated', ({ mock }) =>
+  BucketScene.run({ nodes: 1, shards: 1 }, async (scene) => {
+    await scene.import([60]);
+    await scene.untilMoved();
+    const listing = mock.method(BucketClient.prototype, 'list', () => new Promise(() => undefined));
+    await scene.restart();
+    assert.match(String(await scene.count().catch(String)), /manifests are still being checked/);
+    listing.mock.restore();
+    await scene.cluster.pause(20_000);
+    await scene.expect(day);
   }));
 
 test('cluster recover restores the pointers that the surviving Raft log lacks', () =>
