@@ -220,7 +220,7 @@ test('a replica takes no shard over before it has reported its empty disk', () =
     for (const lacksState of [true, false]) {
       const keeper = new TableKeeper({ shards: 1, copies: 2, replaceTicks: 1_000 });
       keeper.setAlive([alive('b'), { ...alive('c'), lacksState }]);
-      let table = { version: 1, shards: [entry] };
+      let table: ShardTable = { version: 1, shards: [entry] };
       for (let tick = 0; tick < 10; tick++) table = keeper.tick({ table, members }, [])?.table ?? table;
       assert.equal(table.shards[0]?.owner, lacksState ? 'b' : 'c');
     }

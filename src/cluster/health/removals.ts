@@ -45,7 +45,7 @@ export class Removals {
     const followerReport = reports.get(follower);
     const mayBeBusy =
       isBusy(followerReport, nowMs) ||
-      (nowMs - firstMs < loadShowsWithinMs && reports.values().some((report) => isBusy(report, nowMs)));
+      (nowMs - firstMs < loadShowsWithinMs && [...reports.values()].some((report) => isBusy(report, nowMs)));
     const isSlower = (['wal', 'worker'] as const).some(
       (kind) =>
         (waitOf(owner, kind) ?? 0) >

@@ -106,7 +106,7 @@ export async function checkQuery(
   const isDeleting = ({ deletions }: ModelSeries): boolean =>
     deletions.some(({ operation }) => operation.endedMs > begun.beganMs);
   const needsCause = (text: string): void => {
-    if (text.includes('has yet to apply a deletion') && clients.series.values().some(isDeleting)) return;
+    if (text.includes('has yet to apply a deletion') && [...clients.series.values()].some(isDeleting)) return;
     if (!clients.cluster.causes.explains(text, begun.beganMs))
       clients.cluster.fault(
         `no fault explains the response of ${node.id} from ${seconds(begun.beganMs)}: ${text}`,
