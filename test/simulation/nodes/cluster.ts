@@ -49,7 +49,7 @@ export class VirtualCluster {
   readonly causes: Causes;
   /** The shards, by their original numbers, whose last replica a fault has destroyed. */
   readonly destroyed: Set<number> = new Set();
-  /** Likewise those that a node was given between a power cut and its report. It cannot prove that it has not served them. */
+  /** Likewise those that a node had alone between a power cut and its report. It cannot prove that it has not served them. */
   readonly inDoubt: Set<number> = new Set();
   readonly shape: ClusterShape;
   readonly #watchers = new Set<(line: string) => void>();
@@ -307,12 +307,11 @@ export class VirtualCluster {
     for (const [shard, { owner }] of table.shards.entries())
       if (owner !== (this.table.shards[shard]?.owner ?? owner))
         this.targets.noteNewOwner(shard, table.shards.length);
-    for (const [shard, { owner }] of table.shards.entries()) {
-      if (this.table.shards[shard]?.inSync.includes(owner) !== false) continue;
+    if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
-      if (this.nodes.some((node) => node.id === owner && node.owesPowerReport))
+    for (const [shard, { inSync }] of table.shards.entries())
+      if (this.nodes.some((node) => node.owesPowerReport && inSync.join() === node.id))
         this.inDoubt.add(shard % this.shape.shards);
-    }
     const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>
       replicas.some(
         (id) => this.table.shards[shard % this.table.shards.length]?.replicas.includes(id) !== true,
