@@ -72,6 +72,8 @@ class WorkerBehavior implements Behavior<Message> {
   readonly #parts: WorkerParts;
   /** Maintenance can outlast its interval on a slow disk. */
   #isMaintaining = false;
+  /** The list is sent only when it changes, and that state may be withheld from the view. */
+  #deletions: ClusterState['deletions'];
 
   constructor(parts: WorkerParts) {
     this.#parts = parts;
@@ -91,7 +93,8 @@ class WorkerBehavior implements Behavior<Message> {
     switch (message.type) {
       case 'cluster':
         hosted.adoptStoreMap(message.state.storeOf);
-        splitter.onCluster(message.state, (matching) =>
+        this.#deletions = message.state.deletions ?? this.#deletions;
+        splitter.onCluster({ ...message.state, deletions: this.#deletions }, (matching) =>
           repair.losses.onCluster(matching, (state) => this.#followCluster(state)),
         );
         break;

@@ -70,11 +70,9 @@ export class Executions {
     return okResponse(encodeBatch(responses));
   }
 
-  async #learnsOf(version: number): Promise<boolean> {
-    const { view, clock } = this.#deps;
-    const endMs = clock.monotonicMs() + tableWaitMs;
-    while (view.table.version < version && clock.monotonicMs() < endMs) await view.changed(tableWaitMs);
-    return view.table.version >= version;
+  #learnsOf(version: number): Promise<boolean> {
+    const { view } = this.#deps;
+    return view.until(() => view.table.version >= version, tableWaitMs);
   }
 
   async #runOne(

@@ -39,12 +39,9 @@ export async function hasConflict(
 }
 
 /** Members that a recovery gave up can return with a quorum of their own, shortly before they find the recovered group. */
-async function rejoins({ view, clock }: BucketParts, generation: number): Promise<boolean> {
-  const hasRejoined = (): boolean => view.state.bucket?.generation === generation;
+function rejoins({ view }: BucketParts, generation: number): Promise<boolean> {
   const missesMember = view.table.shards.some(({ replicas }) => replicas.some((id) => !view.isLive(id)));
-  const endMs = clock.monotonicMs() + (missesMember ? rejoinMs : 0);
-  while (!hasRejoined() && clock.monotonicMs() < endMs) await view.changed(1_000);
-  return hasRejoined();
+  return view.until(() => view.state.bucket?.generation === generation, missesMember ? rejoinMs : 0);
 }
 
 /** Records a conflict in the Raft group and in the bucket, which stops both clusters. Throws CodedError `bucket_refused`. */

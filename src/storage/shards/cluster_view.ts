@@ -79,11 +79,8 @@ export class ClusterView {
   }
 
   /** Resolves with whether this worker learns of that deletion within a second. Raft reaches the nodes at different moments. */
-  async learnsOfDeletion(number: number): Promise<boolean> {
-    const endMs = this.#clock.monotonicMs() + deletionWaitMs;
-    while (this.#deletions.last < number && this.#clock.monotonicMs() < endMs)
-      await this.changed(Math.ceil(endMs - this.#clock.monotonicMs()));
-    return this.#deletions.last >= number;
+  learnsOfDeletion(number: number): Promise<boolean> {
+    return this.until(() => this.#deletions.last >= number, deletionWaitMs);
   }
 
   /** The number of splits in the table. A shard number is valid only under the same number of splits. */
@@ -313,8 +310,9 @@ export class ClusterView {
       isSameOwnership(before.shards[shard], entry) ? (this.#ownedSinceMs[shard] ?? nowMs) : nowMs,
     );
     if (!isOld) this.#noteReleased(this.#state, table);
+    if (news.deletions !== undefined && news.deletions !== this.#state.deletions)
+      this.#deletions = new KnownDeletions(news.deletions);
     this.#state = state;
-    if (news.deletions !== undefined) this.#deletions = new KnownDeletions(news.deletions);
     this.#assign();
     this.#past.set(state.table.version, state.table);
     const oldest = this.#past.keys().next().value;
@@ -361,6 +359,17 @@ export class ClusterView {
   /** Calls `listener` after every update. */
   onUpdate(listener: () => void): void {
     this.#waiting.add(listener);
+  }
+
+  /** Resolves with whether the condition holds within `waitMs`. It is checked at each update. Rejects with the signal's reason. */
+  async until(holds: () => boolean, waitMs: number, signal?: AbortSignal): Promise<boolean> {
+    const endMs = this.#clock.monotonicMs() + waitMs;
+    while (!holds()) {
+      const leftMs = endMs - this.#clock.monotonicMs();
+      if (leftMs <= 0) return false;
+      await this.changed(Math.ceil(leftMs), signal);
+    }
+    return true;
   }
 
   /** Resolves at the next update, or after `delayMs`. Rejects with the signal's reason. */

@@ -44,6 +44,8 @@ export interface ClusterState {
   readonly disks?: ReadonlyMap<string, number>;
   /** No older than the table. */
   readonly gaps?: readonly KnownGap[] | undefined;
+  /** The losses among them that other nodes may not know yet. */
+  readonly pendingLosses?: readonly KnownGap[];
   /** The listeners of the other nodes that have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
   /** The committed cluster version. Absent: that of this release. */
@@ -55,7 +57,7 @@ export interface ClusterState {
   /** The longest retention time of the other nodes. */
   readonly othersRetentionMs?: number;
   /** No older than the table. Absent: unchanged. */
-  readonly deletions?: DeletionList;
+  readonly deletions?: DeletionList | undefined;
   /** No older than the table. */
   readonly bucket?: BucketState | undefined;
   /** The shards of the table whose replicas on this node may lack acknowledged samples. Absent once all are verified. */
