@@ -37,6 +37,11 @@ export class PendingGaps {
     return this.#list;
   }
 
+  /** Resolves when the list is on the disk, or writing it has failed. */
+  get saved(): Promise<void> {
+    return this.#saving;
+  }
+
   /** Changes that come during a write share the next one. */
   set(list: readonly KnownGap[]): void {
     this.#list = list;

@@ -16,6 +16,12 @@ const sharedMs = 10_000;
 /** A peer that does not respond by then counts as down. */
 const requestDeadlineMs = 1_000;
 
+/** Clients wrote to this node without a quorum until `untilMs`, and no sample was older than `ageMs` on arrival. */
+export interface Backdating {
+  readonly untilMs: number;
+  readonly ageMs: number;
+}
+
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
@@ -31,6 +37,7 @@ interface Deps {
 export class UnlistedData {
   readonly #deps: Deps;
   #isThere: boolean;
+  #backdating: Backdating | undefined;
   #shared: Timer | undefined;
   /** How often owners without a quorum have started to replicate to this node. */
   times = 0;
@@ -39,18 +46,34 @@ export class UnlistedData {
   /** Notes reach the disk in their order. */
   #written: Promise<void> = Promise.resolve();
 
-  private constructor(isThere: boolean, deps: Deps) {
-    this.#isThere = isThere;
+  private constructor(note: string | undefined, deps: Deps) {
+    this.#isThere = note !== undefined;
+    const [untilMs, ageMs] = note ? note.split(' ').map(Number) : [];
+    if (untilMs !== undefined && ageMs !== undefined) this.#backdating = { untilMs, ageMs };
     this.#deps = deps;
   }
 
   /** Restores the flag from the disk. */
   static async open(deps: Deps): Promise<UnlistedData> {
-    return new UnlistedData((await deps.storage.readNote('unlistedData')) !== undefined, deps);
+    return new UnlistedData(await deps.storage.readNote('unlistedData'), deps);
   }
 
   get isThere(): boolean {
     return this.#isThere;
+  }
+
+  /** Undefined if no client has written any of the unlisted data. */
+  get backdating(): Backdating | undefined {
+    return this.#backdating;
+  }
+
+  /** Resolves when it is persisted with the flag. */
+  noteBackdating({ untilMs, ageMs }: Backdating): Promise<void> {
+    this.#backdating = {
+      untilMs: Math.max(untilMs, this.#backdating?.untilMs ?? 0),
+      ageMs: Math.max(ageMs, this.#backdating?.ageMs ?? 0),
+    };
+    return this.#persist();
   }
 
   /** The value that this node sends with its Raft messages: 0 without unlisted data. */
@@ -80,9 +103,13 @@ export class UnlistedData {
   }
 
   /** Resolves when the flag is persisted. */
-  async begin(): Promise<void> {
+  begin(): Promise<void> {
     this.#isThere = true;
     this.#deps.tell(true);
+    return this.#persist();
+  }
+
+  async #persist(): Promise<void> {
     try {
       await this.#write(true);
     } catch (error) {
@@ -108,6 +135,7 @@ export class UnlistedData {
   /** The table now lists all data. */
   settle(): Promise<void> {
     this.#isThere = false;
+    this.#backdating = undefined;
     this.#deps.tell(false);
     return this.#write(false);
   }
@@ -117,7 +145,8 @@ export class UnlistedData {
   }
 
   #write(isThere: boolean): Promise<void> {
-    const write = (): Promise<void> => this.#deps.storage.setNote('unlistedData', isThere);
+    const text = this.#backdating ? `${this.#backdating.untilMs} ${this.#backdating.ageMs}` : '';
+    const write = (): Promise<void> => this.#deps.storage.setNote('unlistedData', isThere, text);
     this.#written = this.#written.then(write, write);
     return this.#written;
   }

@@ -108,7 +108,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/lib/promql',
     'src/server/web',
   ],
-  'src/services/gaps': ['src/cluster'],
+  'src/services/gaps': ['src/cluster', 'src/storage/shards'],
   'src/services/health': ['src/actors'],
   'src/services/limits': ['src/actors'],
   'src/services/usage': ['src/actors', 'src/server/api'],

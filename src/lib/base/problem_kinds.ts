@@ -274,7 +274,7 @@ export const problemKinds = {
   deletion_applied_late: {
     title: 'Deletion applied late',
     remedy:
-      'If samples of that range were written after the deletion, write them again. This warning ends after an hour.',
+      'If samples of that range were written after the deletion, write them again. Then run "torchring cluster gaps --accept ID".',
   },
   data_quarantined: {
     title: 'Damaged data repaired',

@@ -183,6 +183,7 @@ export type { BucketAction, BucketOutcome, BucketReport } from './shards/bucket_
 export {
   describeGap,
   type FilledRange,
+  type GapSeries,
   gapId,
   gapTime,
   hasShard,

@@ -18,7 +18,7 @@ import { type ClusterParts, emptyTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
-import { compareBytes } from '../../lib/model/index.ts';
+import { compareBytes, isLoss } from '../../lib/model/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracing } from '../../lib/tracing/index.ts';
 import { readRights, ruleOwners } from '../../server/access/index.ts';
@@ -43,7 +43,7 @@ const configureRetryMs = 10_000;
 const settleIntervals = 2;
 
 interface Parts {
-  readonly cluster: KnownCluster & ClusterParts<'events' | 'placement' | 'shards'>;
+  readonly cluster: KnownCluster & ClusterParts<'events' | 'pendingGaps' | 'placement' | 'shards'>;
   readonly policy: Pick<PolicyAgreement, 'configure'>;
   readonly agreement: Pick<SettingsAgreement, 'configure'>;
   readonly bucketState?: () => BucketState;
@@ -294,6 +294,7 @@ export class ConfigApplier {
       ...(known && this.#parts.verifier?.stateFor(known)),
       bucket: this.#parts.bucketState?.(),
       gaps: this.#parts.gaps?.list,
+      pendingLosses: cluster.pendingGaps.list.filter(isLoss),
     };
     const deletions = this.#parts.deletions();
     const isTold = this.#toldDeletion.get(worker) === deletions.last;

@@ -6,6 +6,7 @@
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError, delay, errorText, type Logger, pause } from '../../lib/base/index.ts';
+import { isLoss } from '../../lib/model/index.ts';
 import { declareCall } from '../../storage/replication/index.ts';
 
 const catchUpMs = 5_000;
@@ -17,7 +18,7 @@ const retryMs = 2_000;
 const pauseMs = 2_000;
 
 interface Parts {
-  readonly cluster: ClusterParts<'events' | 'raft' | 'shards' | 'unlisted'>;
+  readonly cluster: ClusterParts<'events' | 'pendingGaps' | 'raft' | 'shards' | 'unlisted'>;
   readonly workers: Pick<LocalWorkers, 'all'>;
   readonly clock: Clock;
   readonly log: Logger;
@@ -66,4 +67,7 @@ export async function declareOnce({ cluster, workers }: Parts): Promise<void> {
   const version = cluster.shards.table()?.version ?? 0;
   const timesShared = cluster.unlisted.times;
   await workers.all(declareCall, { version, timesShared });
+  // Queries must read this node for as long as only its replicas warn.
+  if (cluster.pendingGaps.list.some(isLoss))
+    throw new CodedError('unavailable', 'a gap is not committed yet');
 }

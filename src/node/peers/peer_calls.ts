@@ -3,12 +3,14 @@
 import { ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
 import { portPipe, requestKinds, splice } from '../../lib/rpc/index.ts';
 import {
+  backdatingCall,
   changeInSyncCall,
   connectCall,
   foundDataCall,
   handedOverCall,
   listenerOpenedCall,
   mayMoveCall,
+  noteBackdatingCall,
   noteUnlistedCall,
   pingCall,
   storeCycle,
@@ -29,6 +31,8 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
     cluster.peers.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
   );
   calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
+  calls.handle(noteBackdatingCall, (backdating) => cluster.unlisted.noteBackdating(backdating));
+  calls.handle(backdatingCall, () => cluster.unlisted.backdating);
   calls.handle(syncedCall, ({ shard, of }) =>
     cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }),
   );

@@ -6,6 +6,7 @@ import { gapId, withGap } from '../../lib/model/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import {
   acceptGapCall,
+  addLossCall,
   commitGapCall,
   dataLostCall,
   syncStoresCall,
@@ -30,6 +31,7 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
     return table.version;
   });
   calls.handle(commitGapCall, (gap) => gaps.change((known) => withGap(known, gap)));
+  calls.handle(addLossCall, (gap) => gaps.addLoss(gap));
   calls.handle(acceptGapCall, (id) => gaps.change((known) => known.filter((gap) => gapId(gap) !== id)));
   const refusingWorkers = new Set<number>();
   calls.handle(writableCall, ({ worker, isWritable }) => {

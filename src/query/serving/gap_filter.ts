@@ -5,6 +5,7 @@
 import type { Clock, ReadBudget } from '../../lib/base/index.ts';
 import {
   gapId,
+  isLoss,
   isRuleGap,
   type KnownGap,
   Matcher,
@@ -119,7 +120,8 @@ export class GapFilter {
 
   /** Whether the read has a series of the gap. Undefined if no series tells. */
   async #verdict(gap: KnownGap, read: Read, reader: Reader): Promise<boolean | undefined> {
-    if (gap.series === undefined && gap.metricFilter === undefined) return true;
+    // The series of a loss may be gone from the index.
+    if (isLoss(gap) || (gap.series === undefined && gap.metricFilter === undefined)) return true;
     const name = metricNameOf(read.matchers);
     if (name !== undefined && isRuleGap(gap)) return hasMetric(gap, name);
     if (this.#clock.monotonicMs() >= this.#verdictsUntilMs || this.#verdictChars > verdictCharsMax) {

@@ -2,6 +2,7 @@
 import { type ClusterParts, changeGaps, gapsIn, noOwnSamplesMs, splitCount } from '../../cluster/index.ts';
 import {
   CodedError,
+  delay,
   errorText,
   Gauge,
   type Logger,
@@ -19,6 +20,7 @@ import {
   type KnownGap,
   withGap,
 } from '../../lib/model/index.ts';
+import { tableValidMs } from '../../storage/shards/index.ts';
 
 /** Reports about one event come from many targets and rules, and are committed together. */
 const tickMs = 1_000;
@@ -104,6 +106,14 @@ export class GapKeeper {
     if (before.length === 0) this.#deps.onChange();
   }
 
+  /** Like `add`, for a loss. Resolves when it is on this node's disk. Until it is committed, the replicas of its shards warn. */
+  addLoss(gap: KnownGap): Promise<void> {
+    const { cluster, onChange } = this.#deps;
+    cluster.pendingGaps.set(withGap(this.#pending, gap));
+    onChange();
+    return cluster.pendingGaps.saved;
+  }
+
   /** Resolves when the changed list is committed. Rejects with CodedError. */
   async change(change: (gaps: readonly KnownGap[]) => readonly KnownGap[]): Promise<void> {
     const { cluster } = this.#deps;
@@ -115,15 +125,18 @@ export class GapKeeper {
 
   async #commit(): Promise<void> {
     const { cluster, clock, log, keptMs } = this.#deps;
-    const pending = this.#pending;
     // Once this node has declared what it stored without a quorum, gossip tells which nodes ran meanwhile.
-    if (pending.length > 0 && cluster.members.get(cluster.nodeId)?.meta.hasUnlistedData !== true) {
+    const isDeclared = cluster.members.get(cluster.nodeId)?.meta.hasUnlistedData !== true;
+    const pending = this.#pending.filter((gap) => isDeclared || isLoss(gap));
+    if (pending.length > 0) {
       let real = pending;
       await this.change((gaps) => {
         // Only with a quorum: just after a start, gossip knows no other node.
         real = pending.filter((gap) => gap.nodes?.some((id) => this.#ranSince(id, gap.fromMs)) !== false);
         return real.reduce(withGap, gaps);
       });
+      // Other nodes learn of the gap a moment later.
+      if (pending.some(isLoss)) await delay(clock, tableValidMs);
       cluster.pendingGaps.set(this.#pending.filter((gap) => !pending.includes(gap)));
       this.#deps.onChange();
       for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
@@ -173,8 +186,10 @@ export class GapKeeper {
       const what = `Gap ${gapId(gap)}: ${describeGap(gap)}`;
       if (gap.cause === 'unverified')
         return [{ code: 'replica_unverified', severity: 'warning', message: what }];
+      const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
+      if (gap.cause === 'deleted_late')
+        return [{ code: 'deletion_applied_late', severity: 'warning', message: `${what}, ${time}` }];
       if (isLoss(gap)) {
-        const time = `${gap.fromMs > 0 ? 'from ' : ''}${gapTime(gap)}`;
         const where =
           gap.shards === undefined ? '' : ` in ${gap.shards.numbers.length} of ${gap.shards.of} shards`;
         const back =

@@ -1,50 +1,171 @@
 /**
- * Warns when a deletion may remove samples that were written after it: it reaches a node that has accepted writes without a quorum,
- * or a recovery had lost it.
+ * A deletion that reaches a replica late also removes the samples that were written in its range after it. This records a gap
+ * first. docs/design/replication.md has the rules.
  */
-import { type Clock, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
-import type { ClusterView, HostedShards } from '../shards/index.ts';
-import { formatRange } from '../tsdb/index.ts';
+import type { Backdating } from '../../cluster/index.ts';
+import { type Clock, clockToleranceMs } from '../../lib/base/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
+import {
+  type GapSeries,
+  hasShard,
+  type KnownGap,
+  type Matcher,
+  MatchType,
+  metricNameLabel,
+} from '../../lib/model/index.ts';
+import {
+  addLossCall,
+  backdatingCall,
+  type ClusterView,
+  deletionsPerGeneration,
+  type HostedShards,
+  missedDeletionError,
+  type NumberedDeletion,
+  noteBackdatingCall,
+  rangesOf,
+} from '../shards/index.ts';
+import { type DeletedRange, findLabels, type ShardReader } from '../tsdb/index.ts';
 
-const shownMs = 3_600_000;
-const listedMax = 20;
+/** The clocks of two nodes may deviate from the cluster's time in opposite directions. */
+const skewMs = 2 * clockToleranceMs;
+/** A note covers the writes of this long, so that few of them wait for the disk. */
+const notedAheadMs = 5_000;
+/** A gap of more metrics does not list them. */
+const metricsMax = 500;
+const stateWaitMs = 5_000;
 
-interface Deps {
-  readonly view: ClusterView;
-  readonly hosted: Pick<HostedShards, 'hosted' | 'store'>;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly registry: Registry;
+/** The time from which the deletion may remove samples that were written after it. */
+export function doubtFromMs(
+  { number, formerNumbers }: NumberedDeletion,
+  backdating: Backdating | undefined,
+  nowMs: number,
+): number {
+  // The new Raft group has accepted writes of any age in the meantime.
+  if (formerNumbers !== undefined) return 0;
+  const numberMs = number % deletionsPerGeneration;
+  // Numbers ascend, so after one from a wrong clock they no longer tell the time.
+  const madeMs = numberMs > nowMs + skewMs ? 0 : numberMs;
+  if (backdating === undefined || backdating.untilMs < madeMs - skewMs) return numberMs + 1;
+  return Math.max(0, madeMs - skewMs - backdating.ageMs);
 }
 
-export function watchLateDeletions({ view, hosted, clock, log, registry }: Deps): void {
-  const code = 'deletion_applied_late';
-  let late: { readonly message: string; readonly untilMs: number }[] = [];
-  let warnedThrough = 0;
-  Problems.of(registry).watch(() =>
-    late
-      .filter(({ untilMs }) => clock.monotonicMs() < untilMs)
-      .map(({ message }) => ({ code, severity: 'warning', message })),
-  );
-  // This runs before the shards' actors hear of the update.
-  view.onUpdate(() => {
-    const { deletions } = view.state;
-    if (deletions === undefined) return;
-    const stores = hosted.hosted
-      .flatMap((shard) => hosted.store(shard) ?? [])
-      .filter((store) => store.stats().samples > 0);
-    const applied = Math.max(warnedThrough, Math.min(...stores.map(({ lastDeletion }) => lastDeletion)));
-    for (const { selectors, fromMs, toMs, formerNumbers } of view.deletions.entriesAfter(applied)) {
-      if (formerNumbers === undefined && !view.isUnlisted) continue;
-      const when =
-        formerNumbers === undefined
-          ? 'without a quorum'
-          : 'before a returning node brought the deletion back';
-      const range = formatRange([{ fromMs: Math.max(0, fromMs), toMs: Math.max(0, toMs) }]);
-      const message = `The deletion of ${selectors.join(', ')} (${range}) also removes any samples of that range that this node accepted ${when}`;
-      log.warn({ problem: code }, message);
-      late = [...late, { message, untilMs: clock.monotonicMs() + shownMs }].slice(-listedMax);
+interface Deps {
+  readonly control: Thread;
+  readonly clock: Clock;
+}
+
+export class LateDeletions {
+  readonly #view: ClusterView;
+  readonly #hosted: Pick<HostedShards, 'hosted' | 'store'>;
+  readonly #deps: Deps;
+  #noted: (Backdating & { readonly saved: Promise<void> }) | undefined;
+  /** By replica: the last deletion that needs no further gap. */
+  readonly #checked = new WeakMap<ShardReader, number>();
+  #recording: Promise<void> | undefined;
+
+  constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'store'>, deps: Deps) {
+    this.#view = view;
+    this.#hosted = hosted;
+    this.#deps = deps;
+    view.onUpdate(() => {
+      if (!view.isProvisional) this.#noted = undefined;
+    });
+  }
+
+  /** To be called before an owner without a quorum stores a client's samples, and awaited before it acknowledges them. */
+  noteWrite(oldestMs: number): Promise<void> {
+    const nowMs = this.#deps.clock.nowMs();
+    const ageMs = Math.max(0, nowMs - oldestMs);
+    const last = this.#noted;
+    if (last !== undefined && nowMs <= last.untilMs && ageMs <= last.ageMs) return last.saved;
+    const backdating = { untilMs: nowMs + notedAheadMs, ageMs: ageMs + notedAheadMs };
+    const noted = { ...backdating, saved: callThread(this.#deps.control, noteBackdatingCall, backdating) };
+    this.#noted = noted;
+    noted.saved.catch(() => {
+      if (this.#noted === noted) this.#noted = undefined;
+    });
+    return noted.saved;
+  }
+
+  /** Resolves when the replica may apply the known deletions. Undefined if it may do so now. */
+  recordGaps(store: ShardReader): Promise<void> | undefined {
+    if (this.#lateFor(store).length === 0) return undefined;
+    // One gap covers all replicas of the worker.
+    this.#recording ??= this.#record(store).finally(() => {
+      this.#recording = undefined;
+    });
+    return this.#recording.then(() => this.recordGaps(store));
+  }
+
+  #lateFor(store: ShardReader): NumberedDeletion[] {
+    const { deletions, isUnlisted } = this.#view;
+    const checked = this.#checked.get(store) ?? 0;
+    return deletions
+      .entriesAfter(deletions.appliedTo(store))
+      .filter(({ number, formerNumbers }) => number > checked && (isUnlisted || formerNumbers !== undefined));
+  }
+
+  async #record(first: ShardReader): Promise<void> {
+    const { control, clock } = this.#deps;
+    const { deletions } = this.#view;
+    const stores = new Set([
+      first,
+      ...this.#hosted.hosted.flatMap((shard) => this.#hosted.store(shard) ?? []),
+    ]);
+    const late = new Map([...stores].map((store) => [store, new Set(this.#lateFor(store))]));
+    const backdating = await callThread(control, backdatingCall, undefined);
+    const gaps: KnownGap[] = [];
+    for (const deletion of deletions.entriesAfter(0)) {
+      const fromMs = Math.max(deletion.fromMs, doubtFromMs(deletion, backdating, clock.nowMs()));
+      const lacking = [...stores].filter((store) => late.get(store)?.has(deletion));
+      if (lacking.length > 0) gaps.push(...(await this.#gapOf({ ...deletion, fromMs }, lacking)));
     }
-    warnedThrough = deletions.last;
-  });
+    for (const gap of gaps) await this.#report(gap);
+    for (const store of stores) this.#checked.set(store, deletions.last);
+  }
+
+  /** Resolves when the gap is on the disk, and this worker's replicas warn of it. */
+  async #report(gap: KnownGap): Promise<void> {
+    const view = this.#view;
+    const isListed = (shard: number): boolean =>
+      view.state.pendingLosses?.some((one) => hasShard(one, shard)) === true;
+    const warns = view.until(() => gap.shards?.numbers.every(isListed) === true, stateWaitMs);
+    await callThread(this.#deps.control, addLossCall, gap);
+    if (!(await warns)) throw missedDeletionError(view.self);
+  }
+
+  /** Empty if the deletion removes nothing from these replicas. */
+  async #gapOf(deletion: NumberedDeletion, stores: readonly ShardReader[]): Promise<KnownGap[]> {
+    const numbers = new Set<number>();
+    const series: GapSeries[] = [];
+    for (const range of rangesOf(deletion)) {
+      const affected: ShardReader[] = [];
+      for (const store of stores) if (await mayHaveSamples(store, range)) affected.push(store);
+      for (const { shard } of affected) numbers.add(shard);
+      if (affected.length > 0) series.push(...(await seriesOf(affected, range)));
+    }
+    if (numbers.size === 0) return [];
+    const { fromMs, toMs } = deletion;
+    const shards = { numbers: [...numbers].sort((a, b) => a - b), of: this.#view.table.shards.length };
+    return [{ cause: 'deleted_late', fromMs, toMs, shards, series }];
+  }
+}
+
+const mayHaveSamples = (store: ShardReader, { matchers, fromMs, toMs }: DeletedRange): Promise<boolean> =>
+  store.series(matchers, fromMs, toMs, 1).then(
+    (found) => found.length > 0,
+    () => true,
+  );
+
+/** The labels that the selector fixes, with each metric that it selects. */
+async function seriesOf(stores: readonly ShardReader[], range: DeletedRange): Promise<GapSeries[]> {
+  const isFixed = ({ type, value }: Matcher): boolean => type === MatchType.Equal && value !== '';
+  const fixed = Object.fromEntries(range.matchers.filter(isFixed).map(({ name, value }) => [name, value]));
+  const sources = stores.map(({ labelSource }) => labelSource);
+  const metrics = await findLabels(sources, { ...range, name: metricNameLabel }, { limit: metricsMax }).then(
+    (found) => found.unsorted().sort(),
+    () => [],
+  );
+  if (metrics.length === 0 || metrics.length >= metricsMax) return [fixed];
+  return metrics.map((name) => ({ ...fixed, [metricNameLabel]: name }));
 }

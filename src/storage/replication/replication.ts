@@ -6,6 +6,7 @@ import { callThread } from '../../lib/calls/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import { type ClusterView, type HostedShards, syncedCall } from '../shards/index.ts';
 import { assertTableFollows } from './invariants.ts';
+import { LateDeletions } from './late_deletions.ts';
 import { isCaughtUp } from './machine/progress.ts';
 import { isInSync } from './machine/state.ts';
 import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
@@ -14,7 +15,7 @@ import { shardProps } from './shard_actor.ts';
 
 const tickMs = 250;
 
-type Shards = Pick<HostedShards, 'startActors' | 'store' | 'isMine' | 'host'>;
+type Shards = Pick<HostedShards, 'startActors' | 'hosted' | 'store' | 'isMine' | 'host'>;
 
 interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
   readonly system: Pick<ActorSystem, 'spawn' | 'kill'>;
@@ -71,6 +72,7 @@ export class Replication {
       inheritedEpochs: this.#inheritedEpochs,
       peer: (node: string) => this.#peer(node),
       sentRecords,
+      lateDeletions: new LateDeletions(view, hosted, deps),
       onAhead: deps.onAhead,
       onSynced: (shard: number) => {
         // If this is lost, the replica is compared once it has joined.

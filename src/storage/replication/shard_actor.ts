@@ -36,12 +36,14 @@ import {
   type BlockCopy,
   BlockError,
   FatalStoreError,
+  oldestOf,
   type ReplicateOptions,
   type ShardStore,
   StoreError,
 } from '../tsdb/index.ts';
 import { FrameReceiver } from './frame_receiver.ts';
 import { type FrameStatus, frameOf, type ReplicaFrame } from './frames.ts';
+import type { LateDeletions } from './late_deletions.ts';
 import {
   createState,
   type Effect,
@@ -80,6 +82,7 @@ export interface ShardActorDeps {
   readonly inheritedEpochs: Map<number, number>;
   readonly peer: (node: string) => ReplicaPeer;
   readonly sentRecords: Counter;
+  readonly lateDeletions: LateDeletions;
   /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
   readonly onSynced: (shard: number) => void;
@@ -167,8 +170,10 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     const applied = this.#lastDeletion;
     if (this.#held !== undefined || applied === deletions.last) return;
     this.#held = [];
+    const apply = (): Promise<void> => this.#store.applyDeletions(deletions.after(applied), deletions.last);
     this.#context.pipe(
-      this.#store.applyDeletions(deletions.after(applied), deletions.last),
+      this.#deps.lateDeletions.recordGaps(this.#store)?.then(() => (this.#isRunning ? apply() : undefined)) ??
+        apply(),
       () => ({ type: 'deletionsApplied' }),
       (error) => ({ type: 'deletionsApplied', error: error as Error }),
     );
@@ -260,11 +265,20 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     { writes, options }: Extract<Operation, { type: 'append' }>,
     nowMs: number,
   ): Promise<unknown> {
-    const { view } = this.#deps;
+    const { view, lateDeletions } = this.#deps;
     const write = writes[0] as Write;
     const { kind, fence } = write;
-    const { isAcknowledged = false, isMerged = false, mayWait = false } = writeKinds[kind];
+    const {
+      isAcknowledged = false,
+      hasSenders = false,
+      isMerged = false,
+      mayWait = false,
+    } = writeKinds[kind];
     const batches = writes.map(({ batch }) => batch);
+    const noted =
+      view.isProvisional && (isAcknowledged || hasSenders)
+        ? lateDeletions.noteWrite(Math.min(...batches.map(({ timestamps }) => oldestOf(timestamps))))
+        : undefined;
     const outcomes = await this.#store.appendAll(batches, {
       precondition: () => {
         for (const one of writes) assertFence(view, one);
@@ -283,6 +297,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       mayWait,
       nowMs,
     });
+    if (noted !== undefined) await noted;
     assertOwner(view, fence);
     return outcomes;
   }

@@ -1,5 +1,6 @@
 /** A worker's calls to the control thread. Those that report to the Raft group fail unless they are committed. */
 import type { MessagePort } from 'node:worker_threads';
+import type { Backdating } from '../../cluster/index.ts';
 import { type CallMessage, type LocalCall, localCall } from '../../lib/calls/index.ts';
 import type { KnownGap, Split } from '../../lib/model/index.ts';
 
@@ -34,6 +35,9 @@ export const pingCall: LocalCall<string, unknown> = localCall('ping', long);
 export const listenerOpenedCall: LocalCall<Listener, void> = localCall('listenerOpened', long);
 /** Persists that the node stores data for an owner without a quorum. */
 export const noteUnlistedCall: LocalCall<void, void> = localCall('noteUnlisted');
+/** Persists that the node stores clients' samples as an owner without a quorum. */
+export const noteBackdatingCall: LocalCall<Backdating, void> = localCall('noteBackdating', short);
+export const backdatingCall: LocalCall<void, Backdating | undefined> = localCall('backdating', short);
 /** There is data of these shards here that the table does not list. None of it is older than `fromMs`. */
 export const foundDataCall: LocalCall<Shards & { fromMs: number }, void> = localCall('foundData', long);
 /** The owners in these epochs have all data of these shards. Each shard is one Raft proposal. */
@@ -47,5 +51,7 @@ export const dataLostCall: LocalCall<Shards, number> = localCall('dataLost', sho
 /** The owner has sent this replica of a shard, out of `of`, everything that it lacked. */
 export const syncedCall: LocalCall<{ shard: number; of: number }, void> = localCall('synced', short);
 export const commitGapCall: LocalCall<KnownGap, void> = localCall('commitGap', { deadlineMs: 15_000 });
+/** Returns when the gap is on this node's disk. It is committed once there is a quorum. */
+export const addLossCall: LocalCall<KnownGap, void> = localCall('addLoss', long);
 export const acceptGapCall: LocalCall<string, void> = localCall('acceptGap', short);
 export const writableCall: LocalCall<{ worker: number; isWritable: boolean }, void> = localCall('writable');

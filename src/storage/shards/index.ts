@@ -13,6 +13,8 @@ export { ClusterView } from './cluster_view.ts';
 export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export {
   acceptGapCall,
+  addLossCall,
+  backdatingCall,
   type ControlMessage,
   changeInSyncCall,
   commitGapCall,
@@ -22,6 +24,7 @@ export {
   handedOverCall,
   listenerOpenedCall,
   mayMoveCall,
+  noteBackdatingCall,
   noteUnlistedCall,
   pingCall,
   type SyncChange,

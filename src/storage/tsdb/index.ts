@@ -89,7 +89,7 @@ export {
   type StoreOptions,
   type StoreSettings,
 } from './shard/store/store_directory.ts';
-export { futureToleranceMs, lagMaxMs } from './shard/write/admission.ts';
+export { futureToleranceMs, lagMaxMs, oldestOf } from './shard/write/admission.ts';
 export { hasDeltas, totalIdleMsMax } from './shard/write/delta_totals.ts';
 export type { ShardObserver } from './shard/write/observer.ts';
 export {

@@ -12,6 +12,52 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'test/simulation/nodes/deletion.test.ts', [
+    'deletions are lost with a withheld state',
+    'actors/worker/worker_actor',
+    ' ?? this.#deletions',
+    '',
+    'has started without',
+  ]),
+  ...noticedBy(
+    'regression',
+    'test/simulation/nodes/late_deletion.test.ts',
+    [
+      'a late deletion leaves no gap',
+      'storage/replication/late_deletions',
+      'numbers.size === 0',
+      'true',
+      'runs on',
+    ],
+    [
+      'a restart forgets backdated writes',
+      'cluster/unlisted_data',
+      'isThere, text)',
+      'isThere)',
+      'and restarts$',
+    ],
+    [
+      'a replica is silent until its gap is committed',
+      'storage/shards/deletion_fence',
+      'hasShard(gap, shard)',
+      'false',
+      'older copy',
+    ],
+    [
+      'writes before a deletion leave a gap',
+      'storage/replication/late_deletions',
+      'backdating.untilMs < madeMs - skewMs',
+      'false',
+      'has stopped',
+    ],
+    [
+      'a deletion that a recovery lost leaves no gap',
+      'storage/replication/late_deletions',
+      'if (formerNumbers !== undefined) return 0;',
+      '',
+      'recovery',
+    ],
+  ),
   ...noticedBy('regression', 'src/cluster/control/table_keeper.test.ts', [
     'an unreported empty disk takes a shard over',
     'cluster/control/table_keeper',

@@ -109,16 +109,14 @@ test('a partitioned node loses the deleted samples, and keeps those that it acce
     await scene.restore(a);
     scene.cluster.network.cut(c.id);
     await scene.cluster.pause(20_000);
-    await scene.write(c, scene.nowMs);
+    await scene.send(c, scene.nowMs);
     await assert.rejects(scene.delete(c), { code: 'unavailable', message: /quorum/ });
+    await scene.cluster.pause(20_000);
     await scene.delete(a);
-    await scene.write(c, scene.nowMs + 1);
+    await scene.send(c, scene.nowMs + 1);
     scene.cluster.network.mend(c.id);
     await scene.assertSamples(1);
-    const warnings = scene.cluster.trace.filter((line) => line.includes('deletion_applied_late'));
-    assert.equal(warnings.length, 1);
-    assert.match(warnings.join(), /node-3 The deletion of m \(1970/);
-    assert.equal(await c.counted('torchring_node_problem'), 1);
+    assert.deepEqual([...scene.cluster.gaps.values()], []);
   }));
 
 test('a deletion after a recovery applies to members whose old group has committed a later one', () =>
@@ -156,4 +154,18 @@ test('deletions at the same moment all apply, to future timestamps too, and a re
     for (const node of nodes) node.kill();
     await Promise.all(nodes.map((node) => node.start()));
     for (const i of nodes.keys()) await scene.assertSamples(30, `m${i}`);
+  }));
+
+test('a node that has started without a quorum applies a missed deletion when the others return', () =>
+  DeletionScene.run({}, async (scene, a, b, c) => {
+    const { cluster } = scene;
+    await scene.restore(a);
+    c.kill();
+    await cluster.pause(10_000);
+    await scene.delete(a);
+    for (const node of [a, b]) node.kill();
+    await c.start();
+    await cluster.pause(10_000);
+    await Promise.all([a.start(), b.start()]);
+    await scene.assertSamples(0);
   }));

@@ -21,12 +21,15 @@ for (const isDeletedSince of [false, true])
       await a.services?.recovery.run([b.id, c.id], true);
       if (isDeletedSince) await scene.delete(a, 'other');
       await Promise.all([b.start(), c.start()]);
+      await cluster.whole();
+      await cluster.pause(5_000);
+      assert.deepEqual(
+        a.services?.gaps.list.map(({ cause }) => cause),
+        ['deleted_late'],
+      );
+      await a.use(({ gaps }) => gaps.change(() => []));
       await scene.assertSamples(0);
       await scene.assertSamples(30, 'restored');
-      assert.match(
-        cluster.trace.join('\n'),
-        /node-1 The deletion of m .* a returning node brought the deletion back/,
-      );
     }));
 
 test('a deletion fails or warns if unreachable nodes may have samples beyond its end', () =>

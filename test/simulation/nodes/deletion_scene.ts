@@ -1,5 +1,6 @@
 /** A virtual cluster in which one metric is written, deleted and written again. */
 import assert from 'node:assert/strict';
+import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
 import { delay, errorText } from '../../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../src/storage/transfer/index.ts';
@@ -48,6 +49,17 @@ export class DeletionScene {
     for (const labels of labelsOf(name)) builder.add(labels, timeMs, 1);
     const outcome = await node.ingest(builder.finish());
     assert.equal(outcome.appended + outcome.duplicates, seriesCount, JSON.stringify(outcome));
+  }
+
+  /** The same by remote write. */
+  async send(node: VirtualNode, timeMs: number): Promise<void> {
+    const builder = new WriteBatchBuilder();
+    for (const labels of labelsOf('m')) builder.add(labels, timeMs, 1);
+    const body = encodeRemoteWrite(builder.finish());
+    const response = await node.receive((backend) =>
+      backend.write(body, 1, new AbortController().signal, {}),
+    );
+    assert.equal(response.status, 204, JSON.stringify(response));
   }
 
   /** The same 30 samples of each series every time, as blocks. */

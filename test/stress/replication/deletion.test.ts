@@ -22,9 +22,9 @@ async function deleteSeries(node: TestNode, name: string): Promise<void> {
   assert.equal(response.status, 204, await response.text());
 }
 
-async function writeNow(node: TestNode, name: string): Promise<void> {
+async function writeNow(node: TestNode, name: string, timeMs = Date.now()): Promise<void> {
   const builder = new WriteBatchBuilder();
-  for (const labels of labelsOf(name, 20)) builder.add(labels, Date.now(), 1);
+  for (const labels of labelsOf(name, 20)) builder.add(labels, timeMs, 1);
   assert.equal(await write(node.url, builder.finish()), 204);
 }
 
@@ -89,6 +89,26 @@ test('a deletion keeps its place among the writes', async (context) => {
     await victim.restart();
     await assertSamples(nodes, 'copied', 0);
   });
+
+  await context.test(
+    'a node that missed it and has no quorum reports the writes that it removes',
+    async () => {
+      const timeMs = Date.now();
+      await c.kill();
+      await until('the series are deleted', () => deleteSeries(a, 'late').then(() => true));
+      await Promise.all([a.kill(), b.kill()]);
+      await c.restart();
+      await until('the node takes writes alone', () => writeNow(c, 'late', timeMs).then(() => true));
+      await Promise.all([a.restart(), b.restart()]);
+      const id = await until('a query warns', async () => {
+        const result = await samplesSince(a.url, 'late', fromMs);
+        return /a deletion reached a node late.*see gap (\w+)/.exec(String(result))?.[1];
+      });
+      await assert.rejects(command(b, 'cluster', 'gaps'), { code: 3, stdout: /\[deleted_late\]/ });
+      await command(b, 'cluster', 'gaps', '--accept', id);
+      await assertSamples(nodes, 'late', 0);
+    },
+  );
 
   await context.test('members that a recovery has removed do not bring the series back', async () => {
     await writeNow(a, 'recent');

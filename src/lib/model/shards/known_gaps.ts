@@ -4,12 +4,13 @@ import { metricNameLabel } from '../labels/labels.ts';
 import { type Matcher, metricNameOf } from '../labels/matcher.ts';
 import { mayHaveMetric, metricFilterOf } from './metric_filter.ts';
 
-/** With the first four causes, stored samples may be gone. With the others, the samples never reached the disk. */
+/** With the first five causes, stored samples may be gone. With the others, the samples never reached the disk. */
 export type GapCause =
   | 'disk_lost'
   | 'damaged'
   | 'node_gone'
   | 'unverified'
+  | 'deleted_late'
   | 'power_lost'
   | 'not_scraped'
   | 'rule_steps'
@@ -45,8 +46,9 @@ const shardsMax = 512;
 /** Reports whose ends are further apart are about different events. */
 const sameEventMs = 60_000;
 
-export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
-  cause === 'disk_lost' || cause === 'damaged' || cause === 'node_gone' || cause === 'unverified';
+const losses: readonly GapCause[] = ['disk_lost', 'damaged', 'node_gone', 'unverified', 'deleted_late'];
+
+export const isLoss = ({ cause }: Pick<KnownGap, 'cause'>): boolean => losses.includes(cause);
 
 export const isRuleGap = ({ cause }: Pick<KnownGap, 'cause'>): boolean =>
   cause === 'rule_steps' || cause === 'rule_inputs';
@@ -86,6 +88,7 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
     damaged: nodes.length === 0 ? 'damaged samples were lost' : `${who} lost samples to disk damage`,
     node_gone: `${who} left the cluster with samples that no other node has`,
     unverified: `restarted replicas could not be compared with ${nodes.length === 0 ? 'those on a lost disk' : who}`,
+    deleted_late: 'a deletion reached a node late, and may have removed samples that were written after it',
     power_lost: 'the last writes before a power failure may be missing',
     not_scraped: 'targets were not scraped',
     rule_steps: 'rule results are missing',
@@ -99,12 +102,16 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
 export const gapTime = ({ fromMs, toMs }: KnownGap): string =>
   `${fromMs > 0 ? `${new Date(fromMs).toISOString()} to` : 'before'} ${new Date(toMs).toISOString()}`;
 
-/** Adds a gap. Losses are not merged until the list is full, because the operator handles each separately. */
+/**
+ * Adds a gap. Losses are not merged until the list is full, because the operator handles each separately. The exception is a late
+ * deletion, which several workers report.
+ */
 export function withGap(gaps: readonly KnownGap[], added: KnownGap): readonly KnownGap[] {
   const gap = bounded(added);
   if (gaps.some((one) => covers(one, gap))) return gaps;
   const others = gaps.filter((one) => !covers(gap, one));
-  const same = isLoss(gap) ? undefined : others.find((one) => isSameEvent(one, gap));
+  const isSeparate = isLoss(gap) && gap.cause !== 'deleted_late';
+  const same = isSeparate ? undefined : others.find((one) => isSameEvent(one, gap));
   if (same !== undefined) return withinLimit([...others.filter((one) => one !== same), joined(same, gap)]);
   return withinLimit([...others, gap]);
 }

@@ -1,7 +1,6 @@
 /** Starts a worker's handling of damaged data, full disks and replicas that differ. */
 import { CodedError, errorText, type Timer } from '../../../lib/base/index.ts';
 import type { Thread } from '../../../lib/calls/index.ts';
-import { watchLateDeletions } from '../late_deletions.ts';
 import type { AntiEntropy } from '../reconciliation/anti_entropy.ts';
 import { UnlistedStart } from '../unlisted_start.ts';
 import { DiskWatch } from './disk_watch.ts';
@@ -39,7 +38,6 @@ export function startRepair(
       .catch(failed)
       .then(() => signal.aborted || timers.set(task, clock.after(tickMs, again)));
   };
-  watchLateDeletions(deps);
   const losses = new LossTracker(hosted, { ...deps, signal });
   const scrubber = new Scrubber({ ...deps, signal });
   const unlisted = new UnlistedStart(view, hosted.pastChanges);

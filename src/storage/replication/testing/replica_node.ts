@@ -66,6 +66,7 @@ export class ReplicaNode {
     const hosted: ConstructorParameters<typeof Replication>[1] &
       ConstructorParameters<typeof FollowedShards>[1] = {
       splits: [],
+      hosted: [store.shard],
       hasData: () => true,
       isDividing: false,
       isMine: () => true,

@@ -138,10 +138,8 @@ export class Clients {
     // One of two nodes is a quorum by itself when the other has given up its vote.
     const mayHaveQuorum =
       nodes.length > 2 || nodes.some((one) => one.cluster?.raft.group()?.voters.length === 1);
-    const mayHaveForgotten = this.cluster.causes.has(/^restoreCopy$/, this.wholeMsAt(operation.beganMs));
-    const isApart = (mayHaveQuorum || mayHaveForgotten) && node?.wasFrozenSince(operation.beganMs) === true;
+    const isApart = mayHaveQuorum && node?.wasFrozenSince(operation.beganMs) === true;
     operation.outcome = outcome;
-    if (isApart) operation.apartSinceMs = Math.min(this.#wholeTimesMs.at(-1) ?? 0, operation.beganMs);
     if (outcome === 'unknown' || isApart) this.#unsettled.push(operation);
     else operation.endedMs = this.world.clock.monotonicMs();
   }

@@ -6,8 +6,6 @@ export interface Operation {
   readonly beganMs: number;
   endedMs: number;
   outcome: 'acknowledged' | 'refused' | 'unknown';
-  /** Its node had no quorum and may have missed the deletions since then, so it has no order relative to them. */
-  apartSinceMs?: number;
 }
 
 /** A number is a float, or stands for the native histogram with that count. */

@@ -48,9 +48,7 @@ export class ModelSeries {
       lostMs,
       ...this.deletionsNear(timeMs).map(({ operation }) => operation.endedMs),
     );
-    return writes.some(
-      (write) => precedes(write, read) && (write.apartSinceMs ?? write.beganMs) >= deletedMs,
-    );
+    return writes.some((write) => precedes(write, read) && write.beganMs >= deletedMs);
   }
 
   isAllowed({ timeMs, value, writes }: Sample, read: Read): boolean {

@@ -1,6 +1,7 @@
 /** An operator who imports, backs up, deletes and restores series, spreads jobs, and expires and downsamples history. */
 
 import { errorText } from '../../../../src/lib/base/index.ts';
+import { describeGap } from '../../../../src/lib/model/index.ts';
 import { policyInForce } from '../../../../src/services/limits/index.ts';
 import type { Series } from '../../../stress/replication/client.ts';
 import type { VirtualNode } from '../node.ts';
@@ -210,7 +211,8 @@ export class Operator {
       this.#backup = await this.#bulk.backUp();
     } catch (error) {
       const [, shard] = /^shard (\d+): .* Restore a backup/.exec(errorText(error)) ?? [];
-      if (!destroyed.has(Number(shard) % shape.shards)) throw error;
+      const isDeleted = errorText(error).includes(describeGap({ cause: 'deleted_late' }));
+      if (!isDeleted && !destroyed.has(Number(shard) % shape.shards)) throw error;
       this.#clients.count('backups refused');
     }
   }

@@ -17,6 +17,16 @@ function shardsIn(list: string): number[] {
   });
 }
 
+/** A late deletion explains only the samples that were in a deletion. */
+function explains(clients: Clients, gap: KnownGap, labels: Labels, timeMs: number): boolean {
+  if (timeMs < gap.fromMs || timeMs > gap.toMs) return false;
+  if (gap.cause !== 'deleted_late') return true;
+  const isListed = gap.series?.some((one) =>
+    Object.entries(one).every(([name, value]) => labels.get(name) === value),
+  );
+  return isListed !== false && clients.series.get(labels.get('id'))?.deletionsNear(timeMs).length !== 0;
+}
+
 /**
  * Returns the read, relaxed by what its warnings declare missing. A warning of an unknown kind is a fault.
  */
@@ -37,7 +47,7 @@ export function warnedRead(clients: Clients, read: Read, warnings: readonly stri
     else if (text.includes('has no quorum')) beganMs = Math.min(beganMs, clients.wholeMsAt(read.beganMs));
     else if (gap !== undefined && isLoss(gap)) {
       const lost = [...cluster.table.shards.keys()].filter((shard) => hasShard(gap, shard));
-      excuses.push((labels, timeMs) => timeMs >= gap.fromMs && timeMs <= gap.toMs && isIn(labels, lost));
+      excuses.push((labels, timeMs) => isIn(labels, lost) && explains(clients, gap, labels, timeMs));
     } else if (text.includes('see gap')) continue;
     else if (text.includes('to disk damage'))
       excuses.push((_, timeMs) => timeMs >= (times[0] as number) && timeMs <= (times[1] as number));
@@ -50,12 +60,11 @@ export function warnedRead(clients: Clients, read: Read, warnings: readonly stri
 /** The samples that an accepted gap covers are no longer required, unless they are written again. */
 function acceptLoss(clients: Clients, gap: KnownGap): void {
   const lost = shardsOf(clients, gap);
-  clients.losses.push(gap);
+  if (gap.cause !== 'deleted_late') clients.losses.push(gap);
   for (const { labels, samples } of clients.series.values()) {
     if (!clients.shardsOf(labels).some((shard) => lost.includes(shard))) continue;
     for (const sample of samples.values())
-      if (sample.timeMs >= gap.fromMs && sample.timeMs <= gap.toMs)
-        sample.lostMs = clients.world.clock.monotonicMs();
+      if (explains(clients, gap, labels, sample.timeMs)) sample.lostMs = clients.world.clock.monotonicMs();
   }
 }
 
@@ -81,7 +90,9 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
     return result.length < cluster.targets.count || longestGap(result).ms > failoverMs;
   };
   const isDestroyed = (gap: KnownGap): boolean =>
-    shardsOf(clients, gap).every((shard) => cluster.destroyed.has(shard));
+    gap.cause === 'deleted_late'
+      ? cluster.wasForkedSince(0)
+      : shardsOf(clients, gap).every((shard) => cluster.destroyed.has(shard));
   const isFinal = (gap: KnownGap): boolean =>
     gap.cause === 'unverified' ? !gap.nodes?.length : isDestroyed(gap);
   for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isFinal(one)) ?? []) {
