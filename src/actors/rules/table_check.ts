@@ -1,4 +1,4 @@
-/** Confirms that a worker's shard table is current before rules read or deltas are added. See PresentTable. */
+/** Confirms that a worker's shard table is current before rules or backups read, or deltas are added. See PresentTable. */
 import type { Clock } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, tableValidMs } from '../../storage/shards/index.ts';

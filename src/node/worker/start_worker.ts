@@ -245,6 +245,7 @@ export async function startWorker(
     router,
     handOver,
     deletionFence: new DeletionFence(view, hosted, clock),
+    isTableCurrent: totals.isTableCurrent,
     ...startScraping({ scrapeMemory, ...deps, ...sharding, system, router, replicasFor, engine }, settings),
     queries: new Queries(engine, replicasFor, { clock, cache }),
     lookups: new Lookups({ replicasFor, engine, memoryMax }),
@@ -275,7 +276,7 @@ function outsideWork({ remoteStorage, bucket }: Parts & { remoteStorage: RemoteS
   return { remoteWrite: remoteStorage, bucket: bucket.outside };
 }
 
-/** Rules share the table check. */
+/** Rules and bulk reads share the table check. */
 function totalsDeps(
   view: ClusterView,
   thread: ThreadLink,

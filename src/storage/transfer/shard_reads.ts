@@ -43,18 +43,29 @@ type ReadRequest = Exclude<ShardRequest, { type: 'write' }>;
 
 const allTime: TimeRange = { fromMs: 0, toMs: Number.POSITIVE_INFINITY };
 
+export interface ReadDeps {
+  readonly view: ClusterView;
+  readonly hosted: HostedShards;
+  readonly isTableCurrent: () => Promise<boolean>;
+}
+
 export class ShardReads {
   readonly #view: ClusterView;
   readonly #hosted: HostedShards;
+  readonly #isTableCurrent: () => Promise<boolean>;
 
-  constructor(view: ClusterView, hosted: HostedShards) {
+  constructor({ view, hosted, isTableCurrent }: ReadDeps) {
     this.#view = view;
     this.#hosted = hosted;
+    this.#isTableCurrent = isTableCurrent;
   }
 
   async respond(request: ReadRequest, pausing: Pausing): Promise<Uint8Array<ArrayBuffer>> {
     const { shard } = request;
     const range = request.type === 'ranges' || request.type === 'usage' ? allTime : request;
+    // A stale table may list this replica as in sync after the owner has stopped waiting for it.
+    if (this.#view.hasQuorum && !(await this.#isTableCurrent()))
+      throw unavailable('the shard table may be out of date');
     assertSameShards(request, this.#view);
     const epoch = this.#assertComplete(shard, range);
     const { store } = await this.#hosted.host(shard);
@@ -105,8 +116,9 @@ export class ShardReads {
     const accept = `run "torchring cluster gaps --accept ${gapId(gap)}"`;
     if (gap.cause === 'unverified' && gap.nodes?.length)
       throw unavailable(`${what}. If that node will not return, ${accept}`);
+    const remedy = gap.cause === 'deleted_late' ? 'Write those again, then' : 'Restore a backup, or';
     // Waiting does not help, so the client must not retry.
-    throw badRequest(`${what}. Restore a backup, or ${accept}`);
+    throw badRequest(`${what}. ${remedy} ${accept}`);
   }
 }
 

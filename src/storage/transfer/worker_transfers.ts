@@ -8,7 +8,7 @@ import {
   type ShardRequest,
   unavailable,
 } from './protocol.ts';
-import { ShardReads } from './shard_reads.ts';
+import { type ReadDeps, ShardReads } from './shard_reads.ts';
 import { ShardWrites, type WriteDeps } from './shard_writes.ts';
 
 const runningMax = 4;
@@ -24,9 +24,9 @@ class WorkerTransfers {
     whenFull: () => unavailable('too many transfers are running'),
   });
 
-  constructor(deps: WriteDeps & { readonly clock: Clock }) {
+  constructor(deps: ReadDeps & WriteDeps & { readonly clock: Clock }) {
     this.#clock = deps.clock;
-    this.#reads = new ShardReads(deps.view, deps.hosted);
+    this.#reads = new ShardReads(deps);
     this.#writes = new ShardWrites(deps);
   }
 

@@ -158,6 +158,27 @@ scenario('a backup waits for the peer that an older copy has to be compared with
   assert.deepEqual([...counts], [2]);
 });
 
+scenario('a backup does not read a replica by a stale table', async (scene) => {
+  const { cluster, node, leader } = scene;
+  await scene.write();
+  const shard = cluster.table.shards.findIndex(({ owner }) => owner === node.id);
+  node.disk.raftLogStalledUntilMs = cluster.world.clock.monotonicMs() + 30_000;
+  await cluster.until('the node is out of sync', async () => {
+    // The stall shows only when the log is written.
+    await leader.use(({ gaps }) =>
+      gaps.change(() => [{ cause: 'rule_inputs', fromMs: 0, toMs: scene.nowMs }]),
+    );
+    return !cluster.table.shards[shard]?.inSync.includes(node.id);
+  });
+  await leader.ingest(ledgerBatch(instances, scene.nowMs));
+  const client = await transferClient(cluster, () => node);
+  const counts = new Set<number>();
+  const [all] = await client.ranges(shard);
+  for await (const one of client.read({ shard, ...(all ?? assert.fail()), selectors: ['ledger'] }))
+    counts.add(one.timestamps.length);
+  assert.deepEqual([...counts], [3]);
+});
+
 for (const downMs of [0, 10_000])
   scenario(`the gap lasts if the peer returns with an empty disk after ${downMs} ms`, async (scene) => {
     (await scene.snapshot())();
