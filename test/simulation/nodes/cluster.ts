@@ -49,7 +49,7 @@ export class VirtualCluster {
   readonly causes: Causes;
   /** The shards, by their original numbers, whose last replica a fault has destroyed. */
   readonly destroyed: Set<number> = new Set();
-  /** Likewise those that a node had alone between a power cut and its report. It cannot prove that it has not served them. */
+  /** Likewise those that a node had alone between a power cut or damage and its report. It cannot prove that it has not served them. */
   readonly inDoubt: Set<number> = new Set();
   readonly shape: ClusterShape;
   readonly #watchers = new Set<(line: string) => void>();
@@ -310,7 +310,7 @@ export class VirtualCluster {
     if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
     for (const [shard, { inSync }] of table.shards.entries())
-      if (this.nodes.some((node) => node.owesPowerReport && inSync.join() === node.id))
+      if (this.nodes.some((node) => node.owesLossReport && inSync.join() === node.id))
         this.inDoubt.add(shard % this.shape.shards);
     const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>
       replicas.some(

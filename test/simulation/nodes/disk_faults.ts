@@ -13,6 +13,7 @@ const whileDown =
   async (cluster, node) => {
     node.kill();
     damage(node);
+    node.owesLossReport = true;
     cluster.note(`====== ${node.id} loses data`);
     await cluster.pause(cluster.world.between(0, cluster.world.oneOf([500, 500, 15_000])));
     await node.start();
@@ -20,7 +21,9 @@ const whileDown =
   };
 
 function untilRepaired(cluster: VirtualCluster, { id, disk }: VirtualNode): Promise<void> {
-  return cluster.until(`${id} is repaired`, () => disk.losses.every(({ state }) => state === 'repaired'));
+  const isOver = ({ state, shard }: (typeof disk.losses)[number]): boolean =>
+    state === 'repaired' || (state === 'lost' && cluster.inDoubt.has(shard % cluster.shape.shards));
+  return cluster.until(`${id} is repaired`, () => disk.losses.every(isOver));
 }
 
 /** As `torchring cluster verify` does. A repair that a query triggers may restart the node meanwhile. */

@@ -114,7 +114,7 @@ export class VirtualNode {
   disk: VirtualDisk;
   /** How far the machine's wall clock is ahead. */
   clockOffsetMs = 0;
-  owesPowerReport = false;
+  owesLossReport = false;
   /** The workers of the latest start. */
   readonly threads: VirtualProcess[] = [];
   #life: Life | undefined;
@@ -301,7 +301,7 @@ export class VirtualNode {
   #observe(cluster: ClusterNode): () => void {
     const tell = (): void => {
       for (const gap of gapsIn(cluster.raft.keyed('feature').entries())) this.#parts.onGap(gap);
-      if (cluster.shards.committed !== undefined) this.owesPowerReport = false;
+      if (cluster.shards.committed !== undefined) this.owesLossReport = false;
       const state = clusterState(cluster, cluster.shards.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
@@ -360,7 +360,7 @@ export class VirtualNode {
     if (this.#life !== undefined) this.#life.process.hasLostPower = true;
     this.kill();
     this.disk.cutPower();
-    this.owesPowerReport = true;
+    this.owesLossReport = true;
     this.#parts.log(`====== ${this.id} loses data`);
   }
 

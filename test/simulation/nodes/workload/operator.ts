@@ -206,13 +206,14 @@ export class Operator {
 
   /** A backup must be refused until a loss has been accepted, and the operator then keeps the last one. */
   async #renewBackup(): Promise<void> {
-    const { destroyed, shape } = this.#clients.cluster;
+    const { destroyed, inDoubt, shape } = this.#clients.cluster;
     try {
       this.#backup = await this.#bulk.backUp();
     } catch (error) {
       const [, shard] = /^shard (\d+): .* Restore a backup/.exec(errorText(error)) ?? [];
       const isDeleted = errorText(error).includes(describeGap({ cause: 'deleted_late' }));
-      if (!isDeleted && !destroyed.has(Number(shard) % shape.shards)) throw error;
+      if (!isDeleted && ![destroyed, inDoubt].some((one) => one.has(Number(shard) % shape.shards)))
+        throw error;
       this.#clients.count('backups refused');
     }
   }

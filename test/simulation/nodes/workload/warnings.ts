@@ -76,13 +76,15 @@ const shardsOf = ({ cluster }: Clients, gap: KnownGap): number[] =>
 /** Accepts the gaps that the faults have really caused. A loss in a shard that has kept a replica has to end by itself. */
 export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promise<void> {
   const { cluster, world } = clients;
+  const isInDoubt = (gap: KnownGap): boolean =>
+    shardsOf(clients, gap).every((shard) => cluster.inDoubt.has(shard));
   const isReal = async (gap: KnownGap): Promise<boolean> => {
     const { cause } = gap;
     if (cause === 'total_restarted') return cluster.wasForkedSince(0);
     // The replica that could have verified a restarted one is gone. The model still requires every sample.
     if (cause === 'unverified') return cluster.causes.has(/^(lose|restoreCopy|damageRaftLog)/, 0);
-    // No history cuts the power of a shard's last replica, so the model requires every sample here too.
-    if (cause === 'power_lost') return shardsOf(clients, gap).every((shard) => cluster.inDoubt.has(shard));
+    // No history cuts the power of a shard's last replica or damages it, so the model requires every sample here too.
+    if (cause === 'power_lost' || cause === 'damaged') return isInDoubt(gap);
     if (cause !== 'not_scraped') return false;
     const atMs = world.clock.nowMs();
     const { data } = await node.answer('up[1d]', { startMs: atMs, endMs: atMs, stepMs: 1, instant: true });
@@ -91,10 +93,12 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   };
   const isDestroyed = (gap: KnownGap): boolean =>
     gap.cause === 'deleted_late'
-      ? cluster.wasForkedSince(0)
+      ? cluster.wasForkedSince(0) || cluster.causes.has(/^(damageRaftLog|recover)$/, 0)
       : shardsOf(clients, gap).every((shard) => cluster.destroyed.has(shard));
   const isFinal = (gap: KnownGap): boolean =>
-    gap.cause === 'unverified' ? !gap.nodes?.length : isDestroyed(gap);
+    gap.cause === 'unverified'
+      ? !gap.nodes?.length
+      : isDestroyed(gap) || (gap.cause === 'damaged' && isInDoubt(gap));
   for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isFinal(one)) ?? []) {
     if (isLoss(gap) && isDestroyed(gap)) acceptLoss(clients, gap);
     else if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
