@@ -1,7 +1,7 @@
 /** Which shard table is in force on this node, and whether it lists all data that is stored here. */
 
 import { type Clock, CodedError, type Logger } from '../lib/base/index.ts';
-import type { Calls } from '../lib/rpc/index.ts';
+import type { Calls, PeerClient } from '../lib/rpc/index.ts';
 import type { Consensus } from './consensus.ts';
 import type { NodeShards } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
@@ -19,7 +19,7 @@ import { ProvisionalMode } from './provisional_mode.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import type { Subscribers } from './subscribers.ts';
-import { askToNote, type UnlistedData } from './unlisted_data.ts';
+import { askToNote, type Backdating, type UnlistedData } from './unlisted_data.ts';
 
 interface Cluster {
   readonly events: Subscribers;
@@ -187,15 +187,26 @@ export class Shards {
     this.provisional.stop();
   }
 
-  async #announceUnlisted(): Promise<void> {
-    const { members, peers, unlisted } = this.#cluster;
-    const others = members
+  /** The followers note it too, since this node may not return with its disk. */
+  async noteBackdating(backdating: Backdating): Promise<void> {
+    const saved = this.#cluster.unlisted.noteBackdating(backdating);
+    if (this.provisional.isActive) await askToNote(this.#otherDataNodes(), backdating);
+    await saved;
+  }
+
+  #otherDataNodes(): PeerClient[] {
+    const { members, peers } = this.#cluster;
+    return members
       .all()
       .filter(
         ({ state, meta }) => isLiving(state) && meta.role !== 'witness' && meta.id !== this.#options.nodeId,
-      );
+      )
+      .map(({ meta }) => peers.client(meta.id));
+  }
+
+  async #announceUnlisted(): Promise<void> {
     // A witness stores nothing.
     if (this.#options.role !== 'witness')
-      await Promise.all([unlisted.begin(), askToNote(others.map(({ meta }) => peers.client(meta.id)))]);
+      await Promise.all([this.#cluster.unlisted.begin(), askToNote(this.#otherDataNodes())]);
   }
 }

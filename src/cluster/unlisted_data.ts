@@ -48,8 +48,10 @@ export class UnlistedData {
 
   private constructor(note: string | undefined, deps: Deps) {
     this.#isThere = note !== undefined;
-    const [untilMs, ageMs] = note ? note.split(' ').map(Number) : [];
-    if (untilMs !== undefined && ageMs !== undefined) this.#backdating = { untilMs, ageMs };
+    // A rebuilt Raft store and release 0.6.0 leave the note empty, so any write may have been backdated.
+    const nowMs = deps.clock.nowMs();
+    if (note !== undefined)
+      this.#backdating = note === '' ? { untilMs: nowMs, ageMs: nowMs } : (JSON.parse(note) ?? undefined);
     this.#deps = deps;
   }
 
@@ -145,7 +147,7 @@ export class UnlistedData {
   }
 
   #write(isThere: boolean): Promise<void> {
-    const text = this.#backdating ? `${this.#backdating.untilMs} ${this.#backdating.ageMs}` : '';
+    const text = JSON.stringify(this.#backdating ?? null);
     const write = (): Promise<void> => this.#deps.storage.setNote('unlistedData', isThere, text);
     this.#written = this.#written.then(write, write);
     return this.#written;
@@ -156,7 +158,15 @@ export class UnlistedData {
  * Asks the peers to set their flag too, because they may already have received writes that this node is about to
  * acknowledge without the unreachable replicas. Resolves when they have, or are down.
  */
-export async function askToNote(others: readonly Pick<PeerClient, 'request'>[]): Promise<void> {
-  const request = { kind: requestKinds.noteUnlisted, deadlineMs: requestDeadlineMs };
+export async function askToNote(
+  others: readonly Pick<PeerClient, 'request'>[],
+  backdating?: Backdating,
+): Promise<void> {
+  const payload = backdating && new TextEncoder().encode(JSON.stringify(backdating));
+  const request = {
+    kind: requestKinds.noteUnlisted,
+    deadlineMs: requestDeadlineMs,
+    ...(payload && { payload }),
+  };
   await Promise.allSettled(others.map((node) => node.request(request)));
 }

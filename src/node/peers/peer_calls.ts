@@ -31,7 +31,7 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
     cluster.peers.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
   );
   calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
-  calls.handle(noteBackdatingCall, (backdating) => cluster.unlisted.noteBackdating(backdating));
+  calls.handle(noteBackdatingCall, (backdating) => cluster.shards.noteBackdating(backdating));
   calls.handle(backdatingCall, () => cluster.unlisted.backdating);
   calls.handle(syncedCall, ({ shard, of }) =>
     cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }),

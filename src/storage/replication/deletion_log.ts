@@ -1,6 +1,7 @@
 /** The cluster's numbered deletions on the control thread: commits new ones, and lists them for the workers. */
 import {
   type ClusterParts,
+  changeGaps,
   deletionKey,
   deletionNumber,
   generationOf,
@@ -16,12 +17,14 @@ import {
   type Timer,
 } from '../../lib/base/index.ts';
 import type { FileTree } from '../../lib/disk/index.ts';
+import { withGap } from '../../lib/model/index.ts';
 import {
   type Deletion,
   type DeletionList,
   deletionsPerGeneration,
   generationOfDeletion,
 } from '../shards/index.ts';
+import { gapOfWhole } from './late_deletions.ts';
 import { type CommittedDeletion, RememberedDeletions } from './remembered_deletions.ts';
 
 const formatVersion = 2;
@@ -139,6 +142,9 @@ export class DeletionLog {
         this.#refresh();
         for (const { id, number, deletion, expiresAtMs } of this.#lost) {
           const formerNumbers = [...(deletion.formerNumbers ?? []), number];
+          const features = cluster.raft.keyed('feature').entries();
+          const gap = changeGaps(features, (gaps) => withGap(gaps, gapOfWhole(deletion)));
+          if (gap !== undefined) await cluster.raft.propose(gap);
           await this.#propose(encode(id, { ...deletion, formerNumbers }), id, number, expiresAtMs);
           log.warn({ selectors: deletion.selectors }, 'Committed a deletion again that a recovery had lost');
         }

@@ -12,11 +12,13 @@ import {
   type Matcher,
   MatchType,
   metricNameLabel,
+  type WriteBatch,
 } from '../../lib/model/index.ts';
 import {
   addLossCall,
   backdatingCall,
   type ClusterView,
+  type Deletion,
   deletionsPerGeneration,
   type HostedShards,
   missedDeletionError,
@@ -24,7 +26,7 @@ import {
   noteBackdatingCall,
   rangesOf,
 } from '../shards/index.ts';
-import { type DeletedRange, findLabels, type ShardReader } from '../tsdb/index.ts';
+import { type DeletedRange, findLabels, oldestOf, type ShardReader } from '../tsdb/index.ts';
 
 /** The clocks of two nodes may deviate from the cluster's time in opposite directions. */
 const skewMs = 2 * clockToleranceMs;
@@ -35,13 +37,11 @@ const metricsMax = 500;
 const stateWaitMs = 5_000;
 
 /** The time from which the deletion may remove samples that were written after it. */
-export function doubtFromMs(
-  { number, formerNumbers }: NumberedDeletion,
+function doubtFromMs(
+  { number }: NumberedDeletion,
   backdating: Backdating | undefined,
   nowMs: number,
 ): number {
-  // The new Raft group has accepted writes of any age in the meantime.
-  if (formerNumbers !== undefined) return 0;
   const numberMs = number % deletionsPerGeneration;
   // Numbers ascend, so after one from a wrong clock they no longer tell the time.
   const madeMs = numberMs > nowMs + skewMs ? 0 : numberMs;
@@ -62,19 +62,36 @@ export class LateDeletions {
   /** By replica: the last deletion that needs no further gap. */
   readonly #checked = new WeakMap<ShardReader, number>();
   #recording: Promise<void> | undefined;
+  #generation: number | undefined;
+  /** The last write of a client under a committed table of that generation. */
+  #writtenMs: number | undefined;
 
   constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'store'>, deps: Deps) {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
-    view.onUpdate(() => {
-      if (!view.isProvisional) this.#noted = undefined;
-    });
+    view.onUpdate(() => this.#followCluster());
   }
 
-  /** To be called before an owner without a quorum stores a client's samples, and awaited before it acknowledges them. */
-  noteWrite(oldestMs: number): Promise<void> {
-    const nowMs = this.#deps.clock.nowMs();
+  #followCluster(): void {
+    const { isProvisional, state } = this.#view;
+    const [generation, untilMs] = [state.bucket?.generation, this.#writtenMs];
+    const isRecovered = generation !== this.#generation;
+    this.#generation = generation;
+    if (!isProvisional) this.#noted = undefined;
+    if (isProvisional || isRecovered) this.#writtenMs = undefined;
+    // Members that a recovery gave up may have kept a quorum of their own.
+    if (isRecovered && untilMs !== undefined)
+      callThread(this.#deps.control, noteBackdatingCall, { untilMs, ageMs: untilMs }).catch(() => undefined);
+  }
+
+  /** To be called before an owner stores a client's samples, and awaited before it acknowledges them. */
+  noteWrite(batches: readonly WriteBatch[], nowMs: number): Promise<void> | undefined {
+    if (!this.#view.isProvisional) {
+      this.#writtenMs = nowMs;
+      return undefined;
+    }
+    const oldestMs = Math.min(...batches.map(({ timestamps }) => oldestOf(timestamps)));
     const ageMs = Math.max(0, nowMs - oldestMs);
     const last = this.#noted;
     if (last !== undefined && nowMs <= last.untilMs && ageMs <= last.ageMs) return last.saved;
@@ -99,10 +116,11 @@ export class LateDeletions {
 
   #lateFor(store: ShardReader): NumberedDeletion[] {
     const { deletions, isUnlisted } = this.#view;
+    if (!isUnlisted || store.stats().samples === 0) return [];
     const checked = this.#checked.get(store) ?? 0;
     return deletions
       .entriesAfter(deletions.appliedTo(store))
-      .filter(({ number, formerNumbers }) => number > checked && (isUnlisted || formerNumbers !== undefined));
+      .filter(({ number, formerNumbers }) => number > checked && formerNumbers === undefined);
   }
 
   async #record(first: ShardReader): Promise<void> {
@@ -139,8 +157,8 @@ export class LateDeletions {
     const numbers = new Set<number>();
     const series: GapSeries[] = [];
     for (const range of rangesOf(deletion)) {
-      const affected: ShardReader[] = [];
-      for (const store of stores) if (await mayHaveSamples(store, range)) affected.push(store);
+      const verdicts = await Promise.all(stores.map((store) => mayHaveSamples(store, range)));
+      const affected = stores.filter((_, at) => verdicts[at]);
       for (const { shard } of affected) numbers.add(shard);
       if (affected.length > 0) series.push(...(await seriesOf(affected, range)));
     }
@@ -157,10 +175,22 @@ const mayHaveSamples = (store: ShardReader, { matchers, fromMs, toMs }: DeletedR
     () => true,
   );
 
+function fixedLabels({ matchers }: DeletedRange): GapSeries {
+  const isFixed = ({ type, value }: Matcher): boolean => type === MatchType.Equal && value !== '';
+  return Object.fromEntries(matchers.filter(isFixed).map(({ name, value }) => [name, value]));
+}
+
+/** For a deletion that a recovery had lost: the new Raft group may have accepted samples anywhere in its range. */
+export const gapOfWhole = (deletion: Deletion): KnownGap => ({
+  cause: 'deleted_late',
+  fromMs: Math.max(0, deletion.fromMs),
+  toMs: Math.max(0, deletion.toMs),
+  series: rangesOf(deletion).map(fixedLabels),
+});
+
 /** The labels that the selector fixes, with each metric that it selects. */
 async function seriesOf(stores: readonly ShardReader[], range: DeletedRange): Promise<GapSeries[]> {
-  const isFixed = ({ type, value }: Matcher): boolean => type === MatchType.Equal && value !== '';
-  const fixed = Object.fromEntries(range.matchers.filter(isFixed).map(({ name, value }) => [name, value]));
+  const fixed = fixedLabels(range);
   const sources = stores.map(({ labelSource }) => labelSource);
   const metrics = await findLabels(sources, { ...range, name: metricNameLabel }, { limit: metricsMax }).then(
     (found) => found.unsorted().sort(),

@@ -36,7 +36,6 @@ import {
   type BlockCopy,
   BlockError,
   FatalStoreError,
-  oldestOf,
   type ReplicateOptions,
   type ShardStore,
   StoreError,
@@ -275,10 +274,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       mayWait = false,
     } = writeKinds[kind];
     const batches = writes.map(({ batch }) => batch);
-    const noted =
-      view.isProvisional && (isAcknowledged || hasSenders)
-        ? lateDeletions.noteWrite(Math.min(...batches.map(({ timestamps }) => oldestOf(timestamps))))
-        : undefined;
+    const noted = isAcknowledged || hasSenders ? lateDeletions.noteWrite(batches, nowMs) : undefined;
     const outcomes = await this.#store.appendAll(batches, {
       precondition: () => {
         for (const one of writes) assertFence(view, one);

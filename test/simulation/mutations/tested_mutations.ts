@@ -12,6 +12,13 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'test/simulation/nodes/authority.test.ts', [
+    'a backup trusts a stale table',
+    'storage/transfer/shard_reads',
+    '!(await this.#isTableCurrent())',
+    'false',
+    'stale table',
+  ]),
   ...noticedBy('regression', 'test/simulation/nodes/deletion.test.ts', [
     'deletions are lost with a withheld state',
     'actors/worker/worker_actor',
@@ -32,8 +39,8 @@ export const testedMutations: readonly Mutation[] = [
     [
       'a restart forgets backdated writes',
       'cluster/unlisted_data',
-      'isThere, text)',
-      'isThere)',
+      'this.#backdating ?? null',
+      'null',
       'and restarts$',
     ],
     [
@@ -52,10 +59,24 @@ export const testedMutations: readonly Mutation[] = [
     ],
     [
       'a deletion that a recovery lost leaves no gap',
+      'storage/replication/deletion_log',
+      'if (gap !== undefined)',
+      'if (false)',
+      'recovery had lost',
+    ],
+    [
+      'a follower does not know of backdated writes',
+      'node/peers/peer_handlers',
+      'payload.length > 0',
+      'false',
+      'follower',
+    ],
+    [
+      'members with their own quorum leave no gap',
       'storage/replication/late_deletions',
-      'if (formerNumbers !== undefined) return 0;',
-      '',
-      'recovery',
+      'isRecovered && untilMs',
+      'false && untilMs',
+      'own quorum',
     ],
   ),
   ...noticedBy('regression', 'src/cluster/control/table_keeper.test.ts', [

@@ -23,10 +23,7 @@ for (const isDeletedSince of [false, true])
       await Promise.all([b.start(), c.start()]);
       await cluster.whole();
       await cluster.pause(5_000);
-      assert.deepEqual(
-        a.services?.gaps.list.map(({ cause }) => cause),
-        ['deleted_late'],
-      );
+      assert.deepEqual([...new Set(a.services?.gaps.list.map(({ cause }) => cause))], ['deleted_late']);
       await a.use(({ gaps }) => gaps.change(() => []));
       await scene.assertSamples(0);
       await scene.assertSamples(30, 'restored');

@@ -112,3 +112,37 @@ test('a deletion that a recovery had lost leaves a gap when a member brings it b
     assert.deepEqual(gaps, [['deleted_late', 0, true]]);
     assert.equal(await scene.queried(b), undefined);
   }));
+
+test('a follower reports the gap if the owner of the write loses its disk', () =>
+  DeletionScene.run({ nodes: 5, copies: 5, shards: 1 }, async (scene, ...nodes) => {
+    const { cluster } = scene;
+    const owner = cluster.node(cluster.table.shards[0]?.owner ?? '');
+    const [follower, other] = nodes.filter((one) => one !== owner) as [VirtualNode, VirtualNode];
+    cluster.network.cut(owner.id, [follower.id]);
+    cluster.network.cut(follower.id, [owner.id]);
+    await cluster.pause(20_000);
+    await scene.delete(other);
+    const timeMs = scene.nowMs - 5 * minuteMs;
+    await scene.send(owner, timeMs);
+    owner.loseDisk();
+    for (const { id } of [owner, follower]) cluster.network.mend(id);
+    await owner.start();
+    await assertGapAt(scene, timeMs);
+  }));
+
+test('members that a recovery gave up leave a gap if they accepted writes with their own quorum', () =>
+  DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
+    const { cluster } = scene;
+    cluster.network.cut(a.id);
+    await cluster.pause(30_000);
+    await a.services?.recovery.run([b.id, c.id], true);
+    await scene.delete(a);
+    await scene.send(b, scene.nowMs - 5 * minuteMs);
+    cluster.network.mend(a.id);
+    await cluster.whole();
+    await cluster.pause(20_000);
+    assert.deepEqual(
+      a.services?.gaps.list.map(({ cause }) => cause),
+      ['deleted_late'],
+    );
+  }));

@@ -14,6 +14,11 @@ import {
 
 const named = (name: string): Matcher[] => [Matcher.create('=', '__name__', name)];
 
+test('a restore does not end the gap of a late deletion', () => {
+  const gaps = [{ cause: 'deleted_late', fromMs: 10, toMs: 20 }] as const;
+  assert.deepEqual(withoutFilled(gaps, { fromMs: 0, toMs: 30 }), gaps);
+});
+
 test('the list stays bounded, and covers every gap that was added, also after a split', () => {
   const random = seededRandom(1);
   const added = Array.from({ length: 150 }, (): KnownGap => {

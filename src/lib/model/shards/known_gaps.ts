@@ -139,7 +139,8 @@ export function withoutFilled(gaps: readonly KnownGap[], filled: FilledRange): r
   const left = gaps.flatMap((gap): KnownGap[] => {
     if (gap.toMs < fromMs || gap.fromMs > toMs) return [gap];
     if (metric === undefined) {
-      if (!isLoss(gap)) return [gap];
+      // A backup from before a late deletion lacks what was written after it.
+      if (!isLoss(gap) || gap.cause === 'deleted_late') return [gap];
       const ends = [
         { ...gap, toMs: fromMs - 1 },
         { ...gap, fromMs: toMs + 1 },
