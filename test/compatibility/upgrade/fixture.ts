@@ -1,7 +1,7 @@
 /** The contents of the data directories in `fixtures/`: what is written to a release, and what must be read back. */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
-import { cpSync, globSync, readdirSync } from 'node:fs';
+import { cpSync, globSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { promisify } from 'node:util';
@@ -42,6 +42,8 @@ export const archivesSince = (version: string): string[] =>
 export function unpack(context: TestContext, archive: string): TestNodes {
   const nodes = new TestNodes(context);
   execFileSync('tar', ['-xzf', join(fixturesDirectory, archive), '-C', nodes.directory]);
+  // A killed node leaves the boot ID of the machine that wrote the fixture, which any other takes for a power failure.
+  for (const mark of globSync(join(nodes.directory, '*/unsynced'))) rmSync(mark);
   return nodes;
 }
 
