@@ -13,6 +13,7 @@ function worker(holders: string[] = []) {
   ];
   const view = {
     self: 'a',
+    state: {},
     isUnverified: () => false,
     deletions: { last: 7 },
     table: { shards: [{ holders }] },
