@@ -35,6 +35,7 @@ class World {
   readonly applier = new ConfigApplier(
     {
       cluster: fakeCluster({
+        pendingGaps: { list: [] },
         nodeId: 'a',
         health: { records: [], demoted: [], excluded: [] },
         shards: { table: () => this.table, isProvisional: false },

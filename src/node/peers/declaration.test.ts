@@ -23,6 +23,7 @@ test('workers are asked with the current shard table until they have declared al
     clock: scheduler.clock,
     log: silentLogger,
     cluster: fakeCluster({
+      pendingGaps: { list: [] },
       events: {
         subscribe: (given) => {
           hooks = given;
