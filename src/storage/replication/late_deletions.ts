@@ -74,12 +74,12 @@ export class LateDeletions {
   }
 
   #followCluster(): void {
-    const { isProvisional, state } = this.#view;
+    const { isProvisional, hasQuorum, state } = this.#view;
     const [generation, untilMs] = [state.bucket?.generation, this.#writtenMs];
     const isRecovered = generation !== this.#generation;
     this.#generation = generation;
     if (!isProvisional) this.#noted = undefined;
-    if (isProvisional || isRecovered) this.#writtenMs = undefined;
+    if (!hasQuorum || isRecovered) this.#writtenMs = undefined;
     // Members that a recovery gave up may have kept a quorum of their own.
     if (isRecovered && untilMs !== undefined)
       callThread(this.#deps.control, noteBackdatingCall, { untilMs, ageMs: untilMs }).catch(() => undefined);

@@ -2,7 +2,9 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { clockToleranceMs } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { connect, hourMs, startAdminCluster, untilInSync, writeAll } from '../../e2e/transfer/samples.ts';
@@ -51,6 +53,26 @@ test('a deletion keeps its place among the writes', async (context) => {
   const nodes = await startAdminCluster(context, 3, ['--cluster.shards=12']);
   const [a, b, c] = nodes as [TestNode, TestNode, TestNode];
 
+  await context.test(
+    'a node that missed it and has no quorum reports the writes that it removes',
+    async () => {
+      const timeMs = Date.now();
+      await c.kill();
+      await until('the series are deleted', () => deleteSeries(a, 'late').then(() => true));
+      await Promise.all([a.kill(), b.kill()]);
+      await c.restart();
+      await until('the node takes writes alone', () => writeNow(c, 'late', timeMs).then(() => true));
+      await Promise.all([a.restart(), b.restart()]);
+      const id = await until('a query warns', async () => {
+        const result = await samplesSince(a.url, 'late', fromMs);
+        return /a deletion reached a node late.*see gap (\w+)/.exec(String(result))?.[1];
+      });
+      await assert.rejects(command(b, 'cluster', 'gaps'), { code: 3, stdout: /\[deleted_late\]/ });
+      await command(b, 'cluster', 'gaps', '--accept', id);
+      await assertSamples(nodes, 'late', 0);
+    },
+  );
+
   await context.test('a restore stays on a node that was paused since before the deletion', async () => {
     const timestamps = Float64Array.from({ length: 30 }, (_, i) => fromMs + (i * hourMs) / 3);
     const series = labelsOf('old', 200).map((labels) => ({ labels, timestamps, values: timestamps }));
@@ -90,32 +112,14 @@ test('a deletion keeps its place among the writes', async (context) => {
     await assertSamples(nodes, 'copied', 0);
   });
 
-  await context.test(
-    'a node that missed it and has no quorum reports the writes that it removes',
-    async () => {
-      const timeMs = Date.now();
-      await c.kill();
-      await until('the series are deleted', () => deleteSeries(a, 'late').then(() => true));
-      await Promise.all([a.kill(), b.kill()]);
-      await c.restart();
-      await until('the node takes writes alone', () => writeNow(c, 'late', timeMs).then(() => true));
-      await Promise.all([a.restart(), b.restart()]);
-      const id = await until('a query warns', async () => {
-        const result = await samplesSince(a.url, 'late', fromMs);
-        return /a deletion reached a node late.*see gap (\w+)/.exec(String(result))?.[1];
-      });
-      await assert.rejects(command(b, 'cluster', 'gaps'), { code: 3, stdout: /\[deleted_late\]/ });
-      await command(b, 'cluster', 'gaps', '--accept', id);
-      await assertSamples(nodes, 'late', 0);
-    },
-  );
-
   await context.test('members that a recovery has removed do not bring the series back', async () => {
     await writeNow(a, 'recent');
     await Promise.all([b.kill(), c.kill()]);
     await until('the cluster is recovered', () =>
       command(a, 'cluster', 'recover', '--yes', `--gone=${b.name},${c.name}`),
     );
+    // A write this close before the deletion might have come after it, and would leave a gap.
+    await sleep(2 * clockToleranceMs);
     await deleteSeries(a, 'recent');
     await Promise.all([b.restart(), c.restart()]);
     await assertSamples(nodes, 'recent', 0);
