@@ -206,6 +206,7 @@ export class ClusterNode implements AllParts {
         this.events.notify((hooks) => hooks.onLeader?.(leader));
         this.raft.checkLeading();
       },
+      beforePersist: () => this.shards.followRecovery(),
       onSoleVoterLost: (nodeId) => disk.noteSoleVoter(nodeId),
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
@@ -215,7 +216,6 @@ export class ClusterNode implements AllParts {
         if (!frozen) this.#stateChanged();
       },
       onApplied: (changes) => {
-        this.shards.followRecovery();
         disk.check(group.node);
         this.#stateChanged(changes);
         this.health.announce();

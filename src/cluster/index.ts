@@ -83,5 +83,5 @@ export { firstShardCount, shardsMax, splitCount, storedShard, unknownSplit } fro
 export { readersOf } from './ring/sync_set.ts';
 export { type Comparison, type Evidence, type VerificationTask, withNewEpochs } from './ring/verification.ts';
 export { startCluster } from './start_cluster.ts';
-export type { Backdating } from './unlisted_data.ts';
+export type { UnorderedWrites } from './unlisted_data.ts';
 export { VoteProposer } from './vote_proposer.ts';

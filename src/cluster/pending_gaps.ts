@@ -12,7 +12,7 @@ export class PendingGaps {
   readonly #deps: Deps;
   #list: readonly KnownGap[];
   #saved: readonly KnownGap[];
-  #saving: Promise<void> = Promise.resolve();
+  #saving: Promise<boolean> = Promise.resolve(true);
 
   private constructor(list: readonly KnownGap[], deps: Deps) {
     this.#list = list;
@@ -37,24 +37,27 @@ export class PendingGaps {
     return this.#list;
   }
 
-  /** Resolves when the list is on the disk, or writing it has failed. */
-  get saved(): Promise<void> {
+  /** Resolves with whether the list has reached the disk. Changes that come during a write share the next one. */
+  set(list: readonly KnownGap[]): Promise<boolean> {
+    this.#list = list;
+    this.#saving = this.#saving.then((isSaved) => (isSaved && this.#list === this.#saved) || this.#save());
     return this.#saving;
   }
 
-  /** Changes that come during a write share the next one. */
-  set(list: readonly KnownGap[]): void {
-    this.#list = list;
-    this.#saving = this.#saving.then(() => this.#save());
-  }
-
-  async #save(): Promise<void> {
+  async #save(): Promise<boolean> {
     const { storage, log } = this.#deps;
-    const list = this.#list;
-    if (list === this.#saved) return;
+    const [list, isRepeated] = [this.#list, this.#list === this.#saved];
     this.#saved = list;
-    await storage.setNote('pendingGaps', list.length > 0, JSON.stringify(list)).catch((error: unknown) => {
-      log.warn({ err: errorText(error) }, 'Failed to save the uncommitted gaps; a crash now would hide them');
-    });
+    try {
+      await storage.setNote('pendingGaps', list.length > 0, JSON.stringify(list));
+      return true;
+    } catch (error) {
+      if (!isRepeated)
+        log.warn(
+          { err: errorText(error) },
+          'Failed to save the uncommitted gaps; a crash now would hide them',
+        );
+      return false;
+    }
   }
 }

@@ -55,7 +55,7 @@ export class ProvisionalMode {
   readonly #timer: TakeOverTimer;
   readonly #reachable: PartitionSide;
   #isDue = false;
-  #isActive = false;
+  #activeSinceMs: number | undefined;
   #isStopped = false;
   /** The nodes that share the work, sorted by ID. */
   #side: readonly string[] = [];
@@ -74,11 +74,15 @@ export class ProvisionalMode {
   }
 
   get isActive(): boolean {
-    return this.#isActive;
+    return this.#activeSinceMs !== undefined;
+  }
+
+  get activeSinceMs(): number | undefined {
+    return this.#activeSinceMs;
   }
 
   get standIn(): string | undefined {
-    return this.#isActive ? this.#side[0] : undefined;
+    return this.isActive ? this.#side[0] : undefined;
   }
 
   /** The state by this node's whole log, if that is more than it has applied. */
@@ -105,7 +109,7 @@ export class ProvisionalMode {
 
   /** The table in force. `committed` is undefined until this node has caught up since its start. */
   table(committed: ShardTable | undefined): ShardTable | undefined {
-    if (!this.#isActive) return committed;
+    if (!this.isActive) return committed;
     const logged = this.#logged?.table;
     // The version of a logged table must be lower than that of any table that is published later.
     const known = committed ?? (logged === undefined ? undefined : { ...logged, version: 1 });
@@ -118,7 +122,7 @@ export class ProvisionalMode {
   updateSide(): void {
     // A node that has just returned scrapes nothing until there is a quorum, or until it takes over without one too.
     const works = ({ meta }: Member): boolean =>
-      !this.#isActive || this.#side.includes(meta.id) || meta.hasUnlistedData;
+      !this.isActive || this.#side.includes(meta.id) || meta.hasUnlistedData;
     const side = this.#workers(works);
     const isOther = side.join() !== this.#side.join();
     this.#side = side;
@@ -128,7 +132,7 @@ export class ProvisionalMode {
 
   /** Call when an input of the provisional table has changed. */
   tableChanged(): void {
-    if (!this.#isActive) return;
+    if (!this.isActive) return;
     this.#table = undefined;
     this.#deps.onTable();
   }
@@ -148,7 +152,7 @@ export class ProvisionalMode {
 
   /** The committed table applies again. */
   end(): void {
-    this.#isActive = false;
+    this.#activeSinceMs = undefined;
     this.#logged = undefined;
     this.#loggedAtStart = undefined;
   }
@@ -176,7 +180,7 @@ export class ProvisionalMode {
     await prepare();
     if (this.#isStopped || !lacksQuorum()) return;
     log.warn('No quorum: taking over the shards of unreachable nodes');
-    this.#isActive = true;
+    this.#activeSinceMs ??= this.#deps.clock.nowMs();
     this.#side = this.#workers(() => true);
     this.#logged = loggedState();
     this.#table = undefined;

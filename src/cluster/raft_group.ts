@@ -30,7 +30,7 @@ import {
 import type { PeerOutbox } from './outbox.ts';
 import { commandBytesMax, tickMs } from './raft/options.ts';
 import { nodeOf } from './raft/raft_id.ts';
-import type { RaftMessage, ReadPoint } from './raft/types.ts';
+import type { Persist, RaftMessage, ReadPoint } from './raft/types.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
 /** Proposals of this node that are not applied yet. */
@@ -47,6 +47,8 @@ export interface RaftGroupHooks {
   onBootstrapped(groupId: string): void;
   onVoters(voters: readonly string[]): void;
   onLeader(leader: string | undefined, term: number): void;
+  /** Never rejects. */
+  beforePersist(): Promise<void>;
   /** Resolves when the finding is stored. Never rejects. */
   onSoleVoterLost(nodeId: string | undefined): Promise<void>;
   /** The quorum was lost or restored. */
@@ -239,7 +241,7 @@ export class RaftGroup implements TimedWrites {
     try {
       for (let effects = this.node.takeEffects(); effects.length > 0; effects = this.node.takeEffects()) {
         for (const effect of effects) {
-          if (effect.kind === 'persist') await this.#timed(this.#deps.storage.persist(effect.persist));
+          if (effect.kind === 'persist') await this.#timed(this.#persist(effect.persist));
           else if (effect.kind === 'persistBirth') await this.#deps.storage.saveBootstrap(effect.record);
           else if (effect.kind === 'soleVoterLost') await this.#deps.hooks().onSoleVoterLost(effect.nodeId);
           else this.#carryOut(effect);
@@ -252,6 +254,11 @@ export class RaftGroup implements TimedWrites {
       // Not later: an event that comes after the last take must find the pump free.
       this.#running = false;
     }
+  }
+
+  async #persist(change: Persist): Promise<void> {
+    await this.#deps.hooks().beforePersist();
+    await this.#deps.storage.persist(change);
   }
 
   #carryOut(effect: Exclude<GroupEffect, { kind: 'persist' | 'persistBirth' | 'soleVoterLost' }>): void {

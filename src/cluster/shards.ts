@@ -19,7 +19,7 @@ import { ProvisionalMode } from './provisional_mode.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import type { Subscribers } from './subscribers.ts';
-import { askToNote, type Backdating, type UnlistedData } from './unlisted_data.ts';
+import { askToNote, type UnlistedData, type UnorderedWrites } from './unlisted_data.ts';
 
 interface Cluster {
   readonly events: Subscribers;
@@ -145,15 +145,35 @@ export class Shards {
     });
   }
 
-  /** After a recovery, this node may have samples that the new Raft group never heard of. */
-  followRecovery(): void {
+  /**
+   * The writes here that the deletions of a Raft group of that generation are not ordered with. Without a quorum, a node
+   * may learn of those before it learns of the recovery.
+   */
+  unorderedWrites(generation: number): UnorderedWrites {
+    const { writes } = this.#cluster.unlisted;
+    return generation > this.#generation ? { ...writes, formerGroupUntilMs: this.#committedUntilMs } : writes;
+  }
+
+  /** The last time at which this node may have stored anything under a committed table. */
+  get #committedUntilMs(): number {
+    if (!this.#isCurrent) return this.#options.storedUntilMs ?? 0;
+    return this.provisional.activeSinceMs ?? this.#deps.clock.nowMs();
+  }
+
+  /**
+   * After a recovery, this node may have samples that the new Raft group never heard of. Must be awaited before that
+   * group's log is stored, after which a restart could not tell.
+   */
+  async followRecovery(): Promise<void> {
     const { node, log } = this.#deps;
     const { members, unlisted } = this.#cluster;
     if (node.generation === this.#generation) return;
     this.#generation = node.generation;
     if (members.get(this.#options.nodeId)?.meta.lacksState === true) return;
     log.warn({ term: node.term }, 'The Raft group was recovered; replacing the Raft log of this node');
-    if (this.#options.role !== 'witness') void unlisted.begin();
+    // The voter has founded the new group, so its writes precede all deletions of that.
+    if (this.#options.role !== 'witness')
+      await unlisted.begin(node.isVoter ? undefined : this.#committedUntilMs);
   }
 
   /**
@@ -185,13 +205,6 @@ export class Shards {
   stop(): void {
     this.splits.stop();
     this.provisional.stop();
-  }
-
-  /** The followers note it too, since this node may not return with its disk. */
-  async noteBackdating(backdating: Backdating): Promise<void> {
-    const saved = this.#cluster.unlisted.noteBackdating(backdating);
-    if (this.provisional.isActive) await askToNote(this.#otherDataNodes(), backdating);
-    await saved;
   }
 
   #otherDataNodes(): PeerClient[] {

@@ -10,6 +10,7 @@ class World {
   incarnation = 7;
   changes = 0;
   isWritten = false;
+  isFull = false;
 
   pass(ms: number): void {
     this.#clock.advance(ms);
@@ -23,9 +24,11 @@ class World {
         readNote: () => Promise.resolve(this.isWritten ? '' : undefined),
         setNote: async (_, holds) => {
           await Promise.resolve();
+          if (this.isFull) throw new Error('no space');
           this.isWritten = holds;
         },
       },
+      storedUntilMs: 1_000,
       tell: (isThere) => this.told.push(isThere),
       incarnation: () => this.incarnation,
       onChange: () => {
@@ -61,6 +64,25 @@ test("a peer's flag on its Raft messages counts until gossip has caught up", asy
   assert.deepEqual([data.isThere, data.incarnation], [false, 0]);
   await data.begin();
   assert.equal(data.incarnation, 7);
+});
+
+test('no write is acknowledged while the disk refuses the note', async () => {
+  const world = new World();
+  const data = await world.open();
+  world.isFull = true;
+  await data.begin();
+  await assert.rejects(data.share(), /no space/);
+  await assert.rejects(data.share(), /no space/);
+  world.isFull = false;
+  await data.share();
+  assert.equal(world.isWritten, true);
+});
+
+test('an empty note stands for samples of any age, until the stores were last written', async () => {
+  const world = new World();
+  world.isWritten = true;
+  world.pass(5_000);
+  assert.deepEqual((await world.open()).writes, { backdating: { untilMs: 1_000, ageMs: 5_000 } });
 });
 
 test('nothing is declared while an owner without a quorum may still write', async () => {

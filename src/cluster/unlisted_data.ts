@@ -3,7 +3,9 @@
  * a replica. The flag is persisted before the samples are acknowledged, and gossiped until they are declared, so
  * queries find them even if their owner never returns.
  */
+
 import { type Clock, errorText, type Logger, type Timer } from '../lib/base/index.ts';
+import { type Backdating, joinBackdating } from '../lib/model/index.ts';
 import { type PeerClient, requestKinds } from '../lib/rpc/index.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 
@@ -13,19 +15,20 @@ import type { ClusterStorage } from './storage/level_storage.ts';
  */
 const sharedMs = 10_000;
 
-/** A peer that does not respond by then counts as down. */
 const requestDeadlineMs = 1_000;
 
-/** Clients wrote to this node without a quorum until `untilMs`, and no sample was older than `ageMs` on arrival. */
-export interface Backdating {
-  readonly untilMs: number;
-  readonly ageMs: number;
+/** The writes here that may have come after a deletion that this node has yet to learn of. */
+export interface UnorderedWrites {
+  readonly backdating?: Backdating | undefined;
+  /** Until then, a Raft group that a recovery has replaced may have accepted samples of any age. */
+  readonly formerGroupUntilMs?: number | undefined;
 }
 
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
   readonly storage: Pick<ClusterStorage, 'readNote' | 'setNote'>;
+  readonly storedUntilMs: number;
   /** Announces the flag to the other members. */
   readonly tell: (isThere: boolean) => void;
   /** This node's current gossip incarnation. */
@@ -37,21 +40,22 @@ interface Deps {
 export class UnlistedData {
   readonly #deps: Deps;
   #isThere: boolean;
-  #backdating: Backdating | undefined;
+  #writes: UnorderedWrites;
   #shared: Timer | undefined;
-  /** How often owners without a quorum have started to replicate to this node. */
+  /** How often this node has begun to have more unlisted data. */
   times = 0;
   /** Peers that set the flag on their Raft messages, with the incarnation from which gossip is authoritative. */
   readonly #voters = new Map<string, number>();
   /** Notes reach the disk in their order. */
   #written: Promise<void> = Promise.resolve();
+  /** The text of that write, unless it has failed. */
+  #text: string | undefined;
 
   private constructor(note: string | undefined, deps: Deps) {
     this.#isThere = note !== undefined;
     // A rebuilt Raft store and release 0.6.0 leave the note empty, so any write may have been backdated.
-    const nowMs = deps.clock.nowMs();
-    if (note !== undefined)
-      this.#backdating = note === '' ? { untilMs: nowMs, ageMs: nowMs } : (JSON.parse(note) ?? undefined);
+    const backdating = { untilMs: deps.storedUntilMs, ageMs: deps.clock.nowMs() };
+    this.#writes = note === '' ? { backdating } : { ...JSON.parse(note ?? '{}') };
     this.#deps = deps;
   }
 
@@ -64,18 +68,14 @@ export class UnlistedData {
     return this.#isThere;
   }
 
-  /** Undefined if no client has written any of the unlisted data. */
-  get backdating(): Backdating | undefined {
-    return this.#backdating;
+  get writes(): UnorderedWrites {
+    return this.#writes;
   }
 
-  /** Resolves when it is persisted with the flag. */
-  noteBackdating({ untilMs, ageMs }: Backdating): Promise<void> {
-    this.#backdating = {
-      untilMs: Math.max(untilMs, this.#backdating?.untilMs ?? 0),
-      ageMs: Math.max(ageMs, this.#backdating?.ageMs ?? 0),
-    };
-    return this.#persist();
+  /** Must be awaited before acknowledging those writes. Rejects if the disk refuses. */
+  noteBackdating(backdating: Backdating | undefined): Promise<void> {
+    this.#writes = { ...this.#writes, backdating: joinBackdating(this.#writes.backdating, backdating) };
+    return this.#mark();
   }
 
   /** The value that this node sends with its Raft messages: 0 without unlisted data. */
@@ -104,69 +104,69 @@ export class UnlistedData {
     return this.#isThere && this.#shared === undefined;
   }
 
-  /** Resolves when the flag is persisted. */
-  begin(): Promise<void> {
-    this.#isThere = true;
-    this.#deps.tell(true);
-    return this.#persist();
-  }
-
-  async #persist(): Promise<void> {
+  /** Resolves also if the disk refuses, because scraping and paging must go on. */
+  async begin(formerGroupUntilMs?: number): Promise<void> {
+    this.times++;
+    if (formerGroupUntilMs !== undefined) this.#writes = { ...this.#writes, formerGroupUntilMs };
     try {
-      await this.#write(true);
+      await this.#mark();
     } catch (error) {
       const text = 'Failed to persist the marker for samples stored without a quorum';
       this.#deps.log.error({ err: errorText(error) }, text);
     }
   }
 
-  /** Must be awaited before acknowledging a write to an owner that has no quorum. */
-  async share(): Promise<void> {
+  #mark(): Promise<void> {
+    if (!this.#isThere) {
+      this.#isThere = true;
+      this.#deps.tell(true);
+    }
+    return this.#write(JSON.stringify(this.#writes));
+  }
+
+  /** Must be awaited before acknowledging a write to an owner that has no quorum. Rejects if the disk refuses. */
+  async share(backdating?: Backdating): Promise<void> {
     const isNews = this.#shared === undefined;
     this.#shared?.cancel();
     this.#shared = this.#deps.clock.after(sharedMs, () => {
       this.#shared = undefined;
       this.#deps.onChange();
     });
-    if (!isNews) return this.#written;
-    this.times++;
-    await this.begin();
-    this.#deps.onChange();
+    if (isNews) this.times++;
+    await this.noteBackdating(backdating);
+    if (isNews) this.#deps.onChange();
   }
 
   /** The table now lists all data. */
   settle(): Promise<void> {
     this.#isThere = false;
-    this.#backdating = undefined;
+    this.#writes = {};
     this.#deps.tell(false);
-    return this.#write(false);
+    return this.#write('');
   }
 
   stop(): void {
     this.#shared?.cancel();
   }
 
-  #write(isThere: boolean): Promise<void> {
-    const text = JSON.stringify(this.#backdating ?? null);
-    const write = (): Promise<void> => this.#deps.storage.setNote('unlistedData', isThere, text);
-    this.#written = this.#written.then(write, write);
+  /** An empty text clears the note. */
+  #write(text: string): Promise<void> {
+    if (text === this.#text) return this.#written;
+    this.#text = text;
+    const write = (): Promise<void> => this.#deps.storage.setNote('unlistedData', text !== '', text);
+    this.#written = this.#written.then(write, write).catch((error: unknown) => {
+      this.#text = undefined;
+      throw error;
+    });
     return this.#written;
   }
 }
 
 /**
- * Asks the peers to set their flag too, because they may already have received writes that this node is about to
- * acknowledge without the unreachable replicas. Resolves when they have, or are down.
+ * Asks the peers to set their flag too, because they may have records that the unreachable replicas lack. No
+ * acknowledgement depends on their responses: a follower also sets it with each record that it gets from now on.
  */
-export async function askToNote(
-  others: readonly Pick<PeerClient, 'request'>[],
-  backdating?: Backdating,
-): Promise<void> {
-  const payload = backdating && new TextEncoder().encode(JSON.stringify(backdating));
-  const request = {
-    kind: requestKinds.noteUnlisted,
-    deadlineMs: requestDeadlineMs,
-    ...(payload && { payload }),
-  };
+export async function askToNote(others: readonly Pick<PeerClient, 'request'>[]): Promise<void> {
+  const request = { kind: requestKinds.noteUnlisted, deadlineMs: requestDeadlineMs };
   await Promise.allSettled(others.map((node) => node.request(request)));
 }

@@ -117,6 +117,23 @@ test('frames of an owner without a quorum are acknowledged only after the node h
   assert.deepEqual(await acknowledged, [ok]);
 });
 
+test("a follower does not acknowledge clients' samples to an owner that lacks one of its deletions", async () => {
+  const control = new TestInbox<ControlMessage>('/control');
+  const view = { isAt: () => true, deletions: { last: 7 } };
+  const serve = serverOf({ view, control, replicate: async (frames) => frames });
+  const send = async (request: Partial<ChannelRequest>) => {
+    const payload = Uint8Array.of(1, 1, 0, 0);
+    const response = serve({ kind: requestKinds.replicate, payload, isProvisional: true, ...request });
+    await setImmediate();
+    control.take().replyTo.ok(undefined);
+    return response;
+  };
+  const backdating = { untilMs: 9, ageMs: 1 };
+  await assert.rejects(send({ backdating, lastDeletion: 6 }), /knows a deletion that the owner lacks/);
+  await send({ backdating, lastDeletion: 7 });
+  await send({ lastDeletion: 6 });
+});
+
 test("a request with other workers' shards is divided, and large partial aggregates leave as one response", async () => {
   const count = async (kind: string, shards: number[], bytes: number): Promise<number> => {
     const serve = serverOf({

@@ -27,7 +27,7 @@ import { splitError } from '../../storage/tsdb/index.ts';
 const combinedBytesMin = 64 << 10;
 
 interface Parts {
-  readonly view: Pick<ClusterView, 'self' | 'isProvisional' | 'isAt' | 'awaitSplits'>;
+  readonly view: Pick<ClusterView, 'self' | 'isProvisional' | 'isAt' | 'awaitSplits' | 'deletions'>;
   readonly hosted: Pick<HostedShards, 'isMine'>;
   readonly deletionFence: Pick<DeletionFence, 'pass'>;
   readonly peers: Pick<PeerChannel, 'toOwnWorkers'>;
@@ -119,11 +119,15 @@ export class PeerRequests {
   }
 
   /** Frames from an owner without a quorum are acknowledged only after this node has durably flagged unlisted data. */
-  async #replicate({ payload, isProvisional, deadlineMs }: ChannelRequest): Promise<Uint8Array> {
-    const { replicate, control } = this.#parts;
+  async #replicate(request: ChannelRequest): Promise<Uint8Array> {
+    const { payload, isProvisional, backdating, lastDeletion = 0, deadlineMs } = request;
+    const { replicate, control, view } = this.#parts;
     const statuses = await replicate(payload);
-    if (isProvisional && hasStored(statuses))
-      await callThread(control, noteUnlistedCall, undefined, { deadlineMs });
+    if (!isProvisional || !hasStored(statuses)) return statuses;
+    await callThread(control, noteUnlistedCall, backdating, { deadlineMs });
+    // That deletion may have removed a client's samples here, without a gap. The owner repeats the write once it knows.
+    if (backdating !== undefined && lastDeletion < view.deletions.last)
+      throw new CodedError(actorErrorCodes.unavailable, `${view.self} knows a deletion that the owner lacks`);
     return statuses;
   }
 }

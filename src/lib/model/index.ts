@@ -179,6 +179,7 @@ export {
   StaleTableError,
   type UnreachableShards,
 } from './shards/assignment.ts';
+export { type Backdating, joinBackdating } from './shards/backdating.ts';
 export type { BucketAction, BucketOutcome, BucketReport } from './shards/bucket_status.ts';
 export {
   describeGap,

@@ -38,7 +38,7 @@ class World {
         pendingGaps: { list: [] },
         nodeId: 'a',
         health: { records: [], demoted: [], excluded: [] },
-        shards: { table: () => this.table, isProvisional: false },
+        shards: { table: () => this.table, isProvisional: false, unorderedWrites: () => ({}) },
         raft: { lacksQuorum: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {
           version: 2,

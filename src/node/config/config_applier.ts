@@ -288,15 +288,16 @@ export class ConfigApplier {
     const { cluster, workers, awaitsDeletions, log } = this.#parts;
     const known = awaitsDeletions() ? undefined : cluster.shards.table();
     if (known !== undefined) workers.noteTable(known);
+    const deletions = this.#parts.deletions();
     const state = {
       storeOf: workers.layout.storeOf,
       ...clusterState(cluster, known ?? emptyTable(this.#parts.workers.layout.shards)),
       ...(known && this.#parts.verifier?.stateFor(known)),
       bucket: this.#parts.bucketState?.(),
       gaps: this.#parts.gaps?.list,
+      ...cluster.shards.unorderedWrites(deletions.learnedGeneration ?? 0),
       pendingLosses: cluster.pendingGaps.list.filter(isLoss),
     };
-    const deletions = this.#parts.deletions();
     const isTold = this.#toldDeletion.get(worker) === deletions.last;
     this.#toldDeletion.set(worker, deletions.last);
     worker

@@ -18,12 +18,14 @@ test('workers are asked with the current shard table until they have declared al
   let mustDeclare = true;
   let isCaughtUp = false;
   let version = 7;
+  const unlisted = { times: 0 };
+  const pendingGaps = { list: [{ cause: 'deleted_late', fromMs: 0, toMs: 1 }] };
   const stop = keepDeclared({
     workers,
     clock: scheduler.clock,
     log: silentLogger,
     cluster: fakeCluster({
-      pendingGaps: { list: [] },
+      pendingGaps,
       events: {
         subscribe: (given) => {
           hooks = given;
@@ -40,7 +42,7 @@ test('workers are asked with the current shard table until they have declared al
           return Promise.resolve();
         },
       },
-      unlisted: { times: 0 },
+      unlisted,
       raft: { catchUp: () => Promise.resolve(isCaughtUp) },
     }),
   });
@@ -59,6 +61,14 @@ test('workers are asked with the current shard table until they have declared al
   assert.equal(first?.request.version, 12);
   first?.replyTo.fail(new CodedError('shard_unavailable', 'table 12 is not heard of yet'));
   await scheduler.runFor(2_000);
+  asked()?.replyTo.ok(undefined);
+  await scheduler.runFor(2_000);
+  assert.equal(mustDeclare, true, 'a loss is not committed yet');
+  pendingGaps.list = [];
+  asked()?.replyTo.ok(undefined);
+  unlisted.times++;
+  await scheduler.runFor(2_000);
+  assert.equal(mustDeclare, true, 'a recovery has come in between');
   asked()?.replyTo.ok(undefined);
   assert.equal(mustDeclare, true, 'others may not have heard of the table yet');
   await scheduler.runFor(2_000);

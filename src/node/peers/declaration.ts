@@ -32,9 +32,11 @@ export function keepDeclared(parts: Parts): () => void {
   const run = async (): Promise<void> => {
     while (cluster.shards.mustDeclare && !stopped.signal.aborted) {
       try {
+        const { times } = cluster.unlisted;
         await declareOnce(parts);
         await delay(clock, pauseMs, stopped.signal);
-        await cluster.shards.declaredAll();
+        // After a recovery in between, the declaration has gone to the former Raft group.
+        if (cluster.unlisted.times === times) await cluster.shards.declaredAll();
       } catch (error) {
         log.debug(
           { err: errorText(error) },

@@ -3,7 +3,6 @@
 import { ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
 import { portPipe, requestKinds, splice } from '../../lib/rpc/index.ts';
 import {
-  backdatingCall,
   changeInSyncCall,
   connectCall,
   foundDataCall,
@@ -30,9 +29,8 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
   calls.handle(pingCall, (nodeId) =>
     cluster.peers.client(nodeId).request({ kind: requestKinds.ping, deadlineMs: pingDeadlineMs }),
   );
-  calls.handle(noteUnlistedCall, () => cluster.unlisted.share());
-  calls.handle(noteBackdatingCall, (backdating) => cluster.shards.noteBackdating(backdating));
-  calls.handle(backdatingCall, () => cluster.unlisted.backdating);
+  calls.handle(noteUnlistedCall, (backdating) => cluster.unlisted.share(backdating));
+  calls.handle(noteBackdatingCall, (backdating) => cluster.unlisted.noteBackdating(backdating));
   calls.handle(syncedCall, ({ shard, of }) =>
     cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }),
   );

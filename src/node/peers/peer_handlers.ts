@@ -26,10 +26,8 @@ async function serve(
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
   if (kind === requestKinds.actor) return [await link.serve(decodeEnvelope(payload))];
   if (kind === transferKind) return [await admin.transfer(payload)];
-  if (kind === requestKinds.noteUnlisted) {
-    await cluster.unlisted.share();
-    if (payload.length > 0) await cluster.unlisted.noteBackdating(fromJson(payload));
-  } else if (kind !== requestKinds.ping)
+  if (kind === requestKinds.noteUnlisted) await cluster.unlisted.share();
+  else if (kind !== requestKinds.ping)
     throw new CodedError('bad_request', `unknown request kind ${JSON.stringify(kind)}`);
   return [];
 }

@@ -102,16 +102,22 @@ export class GapKeeper {
   /** The gap is committed once there is a quorum. One that names nodes is dropped if none of them was running at its time. */
   add(gap: KnownGap): void {
     const before = this.#pending;
-    this.#deps.cluster.pendingGaps.set(withGap(before, gap));
+    void this.#deps.cluster.pendingGaps.set(withGap(before, gap));
     if (before.length === 0) this.#deps.onChange();
   }
 
-  /** Like `add`, for a loss. Resolves when it is on this node's disk. Until it is committed, the replicas of its shards warn. */
-  addLoss(gap: KnownGap): Promise<void> {
+  /**
+   * Like `add`, for a loss. Resolves when it is on this node's disk, or else committed, and rejects if neither is possible.
+   * Until it is committed, the replicas of its shards warn.
+   */
+  async addLoss(gap: KnownGap): Promise<void> {
     const { cluster, onChange } = this.#deps;
-    cluster.pendingGaps.set(withGap(this.#pending, gap));
-    onChange();
-    return cluster.pendingGaps.saved;
+    const before = this.#pending;
+    const saved = cluster.pendingGaps.set(withGap(before, gap));
+    if (this.#pending !== before) onChange();
+    if (await saved) return;
+    if (cluster.raft.lacksQuorum) throw new CodedError('unavailable', 'the disk has refused a gap');
+    await this.change((gaps) => withGap(gaps, gap));
   }
 
   /** Resolves when the changed list is committed. Rejects with CodedError. */
@@ -137,7 +143,7 @@ export class GapKeeper {
       });
       // Other nodes learn of the gap a moment later.
       if (pending.some(isLoss)) await delay(clock, tableValidMs);
-      cluster.pendingGaps.set(this.#pending.filter((gap) => !pending.includes(gap)));
+      void cluster.pendingGaps.set(this.#pending.filter((gap) => !pending.includes(gap)));
       this.#deps.onChange();
       for (const gap of real) log.warn({ cause: gap.cause, range: gapTime(gap) }, 'Recorded a gap');
     }

@@ -220,7 +220,11 @@ export class DeletionLog {
     const known = this.list;
     const take = ({ last, entries }: DeletionList): void => {
       if (!cluster.raft.lacksQuorum || last <= this.list.last || this.#lost.length > 0) return;
-      this.#learned = { last, entries: [...known.entries, ...entries] };
+      this.#learned = {
+        last,
+        entries: [...known.entries, ...entries],
+        learnedGeneration: generationOfDeletion(last),
+      };
       onChange();
     };
     const forget = (isCurrent: boolean): void => {

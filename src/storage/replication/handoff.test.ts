@@ -55,7 +55,7 @@ class World {
       store: () => storeOf(this.data),
       change: async (_, { type }) => {
         if (type === 'checkpoint') return;
-        if (type === 'barrier') return void this.events.push('settled');
+        if (type === 'barrier' || type === 'awaitDeletions') return void this.events.push('settled');
         this.events.push('deleted');
         this.data = [];
       },

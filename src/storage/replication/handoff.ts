@@ -140,8 +140,10 @@ export class Handoff {
     // Under a provisional table all data looks correctly placed.
     if (this.#view.isProvisional || this.#view.table.version < version)
       throw unavailable(`shard table version ${version} has not arrived yet`);
-    // Writes accepted under an earlier table may not be stored yet.
-    await Promise.all(this.#hosted.hosted.map((shard) => this.#hosted.change(shard, { type: 'barrier' })));
+    // Writes accepted under an earlier table may not be stored yet, and a late deletion needs the mark for its gap.
+    await Promise.all(
+      this.#hosted.hosted.map((shard) => this.#hosted.change(shard, { type: 'awaitDeletions' })),
+    );
     if (!(await this.#declare())) throw unavailable('the shard table does not list all local data yet');
   }
 

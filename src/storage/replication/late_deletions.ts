@@ -2,10 +2,11 @@
  * A deletion that reaches a replica late also removes the samples that were written in its range after it. This records a gap
  * first. docs/design/replication.md has the rules.
  */
-import type { Backdating } from '../../cluster/index.ts';
-import { type Clock, clockToleranceMs } from '../../lib/base/index.ts';
+import type { UnorderedWrites } from '../../cluster/index.ts';
+import { type Clock, CodedError, clockToleranceMs, errorText } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
+  type Backdating,
   type GapSeries,
   hasShard,
   type KnownGap,
@@ -15,8 +16,8 @@ import {
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import {
+  actorErrorCodes,
   addLossCall,
-  backdatingCall,
   type ClusterView,
   type Deletion,
   deletionsPerGeneration,
@@ -39,12 +40,13 @@ const stateWaitMs = 5_000;
 /** The time from which the deletion may remove samples that were written after it. */
 function doubtFromMs(
   { number }: NumberedDeletion,
-  backdating: Backdating | undefined,
+  { backdating, formerGroupUntilMs }: UnorderedWrites,
   nowMs: number,
 ): number {
   const numberMs = number % deletionsPerGeneration;
   // Numbers ascend, so after one from a wrong clock they no longer tell the time.
   const madeMs = numberMs > nowMs + skewMs ? 0 : numberMs;
+  if (formerGroupUntilMs !== undefined && formerGroupUntilMs >= madeMs - skewMs) return 0;
   if (backdating === undefined || backdating.untilMs < madeMs - skewMs) return numberMs + 1;
   return Math.max(0, madeMs - skewMs - backdating.ageMs);
 }
@@ -62,41 +64,30 @@ export class LateDeletions {
   /** By replica: the last deletion that needs no further gap. */
   readonly #checked = new WeakMap<ShardReader, number>();
   #recording: Promise<void> | undefined;
-  #generation: number | undefined;
-  /** The last write of a client under a committed table of that generation. */
-  #writtenMs: number | undefined;
 
   constructor(view: ClusterView, hosted: Pick<HostedShards, 'hosted' | 'store'>, deps: Deps) {
     this.#view = view;
     this.#hosted = hosted;
     this.#deps = deps;
-    view.onUpdate(() => this.#followCluster());
-  }
-
-  #followCluster(): void {
-    const { isProvisional, hasQuorum, state } = this.#view;
-    const [generation, untilMs] = [state.bucket?.generation, this.#writtenMs];
-    const isRecovered = generation !== this.#generation;
-    this.#generation = generation;
-    if (!isProvisional) this.#noted = undefined;
-    if (!hasQuorum || isRecovered) this.#writtenMs = undefined;
-    // Members that a recovery gave up may have kept a quorum of their own.
-    if (isRecovered && untilMs !== undefined)
-      callThread(this.#deps.control, noteBackdatingCall, { untilMs, ageMs: untilMs }).catch(() => undefined);
+    view.onUpdate(() => {
+      if (!view.isProvisional) this.#noted = undefined;
+    });
   }
 
   /** To be called before an owner stores a client's samples, and awaited before it acknowledges them. */
   noteWrite(batches: readonly WriteBatch[], nowMs: number): Promise<void> | undefined {
-    if (!this.#view.isProvisional) {
-      this.#writtenMs = nowMs;
-      return undefined;
-    }
+    if (!this.#view.isProvisional) return undefined;
     const oldestMs = Math.min(...batches.map(({ timestamps }) => oldestOf(timestamps)));
-    const ageMs = Math.max(0, nowMs - oldestMs);
+    const ageMs = Math.max(0, nowMs - Math.max(0, oldestMs));
     const last = this.#noted;
     if (last !== undefined && nowMs <= last.untilMs && ageMs <= last.ageMs) return last.saved;
     const backdating = { untilMs: nowMs + notedAheadMs, ageMs: ageMs + notedAheadMs };
-    const noted = { ...backdating, saved: callThread(this.#deps.control, noteBackdatingCall, backdating) };
+    this.#view.addBackdating(backdating);
+    const saved = callThread(this.#deps.control, noteBackdatingCall, backdating).catch((error: unknown) => {
+      const text = `${this.#view.self} has no quorum, and failed to record that: ${errorText(error)}`;
+      throw new CodedError(actorErrorCodes.unavailable, text);
+    });
+    const noted = { ...backdating, saved };
     this.#noted = noted;
     noted.saved.catch(() => {
       if (this.#noted === noted) this.#noted = undefined;
@@ -115,8 +106,8 @@ export class LateDeletions {
   }
 
   #lateFor(store: ShardReader): NumberedDeletion[] {
-    const { deletions, isUnlisted } = this.#view;
-    if (!isUnlisted || store.stats().samples === 0) return [];
+    const { deletions, isUnlisted, state } = this.#view;
+    if ((!isUnlisted && state.formerGroupUntilMs === undefined) || store.stats().samples === 0) return [];
     const checked = this.#checked.get(store) ?? 0;
     return deletions
       .entriesAfter(deletions.appliedTo(store))
@@ -124,17 +115,16 @@ export class LateDeletions {
   }
 
   async #record(first: ShardReader): Promise<void> {
-    const { control, clock } = this.#deps;
-    const { deletions } = this.#view;
+    const { deletions, backdating, state } = this.#view;
+    const writes = { backdating, formerGroupUntilMs: state.formerGroupUntilMs };
     const stores = new Set([
       first,
       ...this.#hosted.hosted.flatMap((shard) => this.#hosted.store(shard) ?? []),
     ]);
     const late = new Map([...stores].map((store) => [store, new Set(this.#lateFor(store))]));
-    const backdating = await callThread(control, backdatingCall, undefined);
     const gaps: KnownGap[] = [];
     for (const deletion of deletions.entriesAfter(0)) {
-      const fromMs = Math.max(deletion.fromMs, doubtFromMs(deletion, backdating, clock.nowMs()));
+      const fromMs = Math.max(deletion.fromMs, doubtFromMs(deletion, writes, this.#deps.clock.nowMs()));
       const lacking = [...stores].filter((store) => late.get(store)?.has(deletion));
       if (lacking.length > 0) gaps.push(...(await this.#gapOf({ ...deletion, fromMs }, lacking)));
     }
@@ -142,14 +132,17 @@ export class LateDeletions {
     for (const store of stores) this.#checked.set(store, deletions.last);
   }
 
-  /** Resolves when the gap is on the disk, and this worker's replicas warn of it. */
+  /** Resolves when the gap would survive a crash, and this worker's replicas warn of it. */
   async #report(gap: KnownGap): Promise<void> {
     const view = this.#view;
     const isListed = (shard: number): boolean =>
       view.state.pendingLosses?.some((one) => hasShard(one, shard)) === true;
     const warns = view.until(() => gap.shards?.numbers.every(isListed) === true, stateWaitMs);
-    await callThread(this.#deps.control, addLossCall, gap);
-    if (!(await warns)) throw missedDeletionError(view.self);
+    const isKept = await callThread(this.#deps.control, addLossCall, gap).then(
+      () => true,
+      () => false,
+    );
+    if (!isKept || !(await warns)) throw missedDeletionError(view.self);
   }
 
   /** Empty if the deletion removes nothing from these replicas. */

@@ -293,7 +293,11 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       mayWait,
       nowMs,
     });
-    if (noted !== undefined) await noted;
+    if (noted !== undefined) {
+      await noted;
+      // Without a quorum, a deletion that has arrived meanwhile may be older than the write.
+      for (const one of writes) assertFence(view, one);
+    }
     assertOwner(view, fence);
     return outcomes;
   }

@@ -12,7 +12,14 @@ import {
   splitCount,
 } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
-import { type Assignment, descendantsOf, type NodeSet, StaleTableError } from '../../lib/model/index.ts';
+import {
+  type Assignment,
+  type Backdating,
+  descendantsOf,
+  joinBackdating,
+  type NodeSet,
+  StaleTableError,
+} from '../../lib/model/index.ts';
 import { emptyPolicy, type Policy } from '../policy/index.ts';
 import { actorErrorCodes } from './errors.ts';
 import { KnownDeletions } from './known_deletions.ts';
@@ -43,6 +50,8 @@ export class ClusterView {
   readonly #avoided = new Map<string, Timer>();
   #state: ClusterState;
   #deletions = new KnownDeletions();
+  /** Of this worker's writes, which the state may not include yet. */
+  #backdating: Backdating | undefined;
   #assignment: Assignment;
   /** The assignment for small queries, computed on first use. */
   #near: Assignment | undefined;
@@ -244,6 +253,15 @@ export class ClusterView {
     return this.#state.unlisted?.includes(this.self) === true;
   }
 
+  /** Undefined if no client has written any of the unlisted data. */
+  get backdating(): Backdating | undefined {
+    return joinBackdating(this.#state.backdating, this.#backdating);
+  }
+
+  addBackdating(backdating: Backdating): void {
+    this.#backdating = joinBackdating(this.#backdating, backdating);
+  }
+
   /** Whether the table was made locally, without a quorum. */
   get isProvisional(): boolean {
     return this.#state.isProvisional === true;
@@ -313,6 +331,7 @@ export class ClusterView {
     if (news.deletions !== undefined && news.deletions !== this.#state.deletions)
       this.#deletions = new KnownDeletions(news.deletions);
     this.#state = state;
+    if (!isProvisional && !this.isUnlisted) this.#backdating = undefined;
     this.#assign();
     this.#past.set(state.table.version, state.table);
     const oldest = this.#past.keys().next().value;

@@ -1,8 +1,7 @@
 /** A worker's calls to the control thread. Those that report to the Raft group fail unless they are committed. */
 import type { MessagePort } from 'node:worker_threads';
-import type { Backdating } from '../../cluster/index.ts';
 import { type CallMessage, type LocalCall, localCall } from '../../lib/calls/index.ts';
-import type { KnownGap, Split } from '../../lib/model/index.ts';
+import type { Backdating, KnownGap, Split } from '../../lib/model/index.ts';
 
 export type ControlMessage =
   | CallMessage
@@ -34,10 +33,9 @@ export const pingCall: LocalCall<string, unknown> = localCall('ping', long);
 /** The worker with these stores listens on this port. */
 export const listenerOpenedCall: LocalCall<Listener, void> = localCall('listenerOpened', long);
 /** Persists that the node stores data for an owner without a quorum. */
-export const noteUnlistedCall: LocalCall<void, void> = localCall('noteUnlisted');
+export const noteUnlistedCall: LocalCall<Backdating | undefined, void> = localCall('noteUnlisted');
 /** Persists that the node stores clients' samples as an owner without a quorum. */
 export const noteBackdatingCall: LocalCall<Backdating, void> = localCall('noteBackdating', short);
-export const backdatingCall: LocalCall<void, Backdating | undefined> = localCall('backdating', short);
 /** There is data of these shards here that the table does not list. None of it is older than `fromMs`. */
 export const foundDataCall: LocalCall<Shards & { fromMs: number }, void> = localCall('foundData', long);
 /** The owners in these epochs have all data of these shards. Each shard is one Raft proposal. */
@@ -51,7 +49,7 @@ export const dataLostCall: LocalCall<Shards, number> = localCall('dataLost', sho
 /** The owner has sent this replica of a shard, out of `of`, everything that it lacked. */
 export const syncedCall: LocalCall<{ shard: number; of: number }, void> = localCall('synced', short);
 export const commitGapCall: LocalCall<KnownGap, void> = localCall('commitGap', { deadlineMs: 15_000 });
-/** Returns when the gap is on this node's disk. It is committed once there is a quorum. */
+/** Returns when the gap would survive a crash. It is committed once there is a quorum. */
 export const addLossCall: LocalCall<KnownGap, void> = localCall('addLoss', long);
 export const acceptGapCall: LocalCall<string, void> = localCall('acceptGap', short);
 export const writableCall: LocalCall<{ worker: number; isWritable: boolean }, void> = localCall('writable');

@@ -14,7 +14,6 @@ export { compressSamples, decompressSamples } from './compressed_samples.ts';
 export {
   acceptGapCall,
   addLossCall,
-  backdatingCall,
   type ControlMessage,
   changeInSyncCall,
   commitGapCall,

@@ -22,6 +22,8 @@ export const generationOfDeletion = (number: number): number => Math.floor(numbe
 
 /** The deletions that have not expired, by ascending number. `last` is the highest number that was ever given. */
 export interface DeletionList {
+  /** If the last deletion came from a peer, and not through Raft: the generation of the group that committed it. */
+  readonly learnedGeneration?: number;
   readonly last: number;
   readonly entries: readonly NumberedDeletion[];
 }

@@ -1,6 +1,6 @@
 /** What a worker is told about the cluster, and the operator's actions on its stores. */
 
-import type { BucketEntries, ShardTable } from '../../cluster/index.ts';
+import type { BucketEntries, ShardTable, UnorderedWrites } from '../../cluster/index.ts';
 import type { HistoryInForce, KnownGap } from '../../lib/model/index.ts';
 import type { Policy } from '../policy/index.ts';
 import type { Deletion, DeletionList } from './known_deletions.ts';
@@ -22,7 +22,7 @@ export interface BucketState extends BucketEntries {
 }
 
 /** The shard table and the members, as the control thread knows them. */
-export interface ClusterState {
+export interface ClusterState extends UnorderedWrites {
   /** See `StoreLayout.storeOf`. */
   readonly storeOf?: readonly number[] | undefined;
   readonly self: string;

@@ -56,7 +56,7 @@ export class PeerChannel {
       deadlineMs = storeDeadlineMs,
     }: ReplicateOptions = {},
   ): Promise<Responses> {
-    const { hasQuorum, isProvisional } = this.#view;
+    const { hasQuorum, isProvisional, backdating, deletions } = this.#view;
     const requests: Promise<Responses>[] = [];
     for (const [client, group] of Map.groupBy(frames, ({ shard }) => this.#connections.to(nodeId, shard))) {
       const shards: number[] = [];
@@ -72,6 +72,7 @@ export class PeerChannel {
           hasQuorum,
           isProvisional,
           splits,
+          ...(isProvisional && { backdating, lastDeletion: deletions.last }),
         }),
       );
     }

@@ -116,7 +116,10 @@ export class ShardReads {
     const accept = `run "torchring cluster gaps --accept ${gapId(gap)}"`;
     if (gap.cause === 'unverified' && gap.nodes?.length)
       throw unavailable(`${what}. If that node will not return, ${accept}`);
-    const remedy = gap.cause === 'deleted_late' ? 'Write those again, then' : 'Restore a backup, or';
+    const remedy =
+      gap.cause === 'deleted_late'
+        ? 'Resend any samples that were written after the deletion, then'
+        : 'Restore a backup, or';
     // Waiting does not help, so the client must not retry.
     throw badRequest(`${what}. ${remedy} ${accept}`);
   }

@@ -33,6 +33,10 @@ export class VirtualDisk {
   readonly syncMs: Record<'stores' | 'raftLog', number> = { stores: 0, raftLog: 0 };
   /** The value that src/node/storage/power_mark.ts would find. */
   lostPowerSinceMs: number | undefined;
+  /** The value that src/node/storage/last_stored.ts would find. */
+  storedUntilMs = 0;
+  /** Writing these fails. */
+  readonly refusedNotes: Set<Note> = new Set();
 
   constructor(world: World, latencies: Chance = world.stream('disk')) {
     this.#latencies = latencies;
@@ -50,6 +54,7 @@ export class VirtualDisk {
     for (const name of this.#controlFiles.names)
       copy.#controlFiles.set(name, this.#controlFiles.contents(name).slice());
     for (const [note, text] of this.#notes) copy.#notes.set(note, text);
+    copy.storedUntilMs = this.storedUntilMs;
     return copy;
   }
 
@@ -170,6 +175,7 @@ export class VirtualDisk {
         write: (operations, sync) => {
           // No scenario reads them, and a large cluster would keep gigabytes.
           store.writes.length = 0;
+          if (!process.hasEnded) this.storedUntilMs = process.nowMs();
           for (const one of operations)
             if (one.type === 'put' && parseRecordKey(one.key)) this.#world.bytes.written += one.value.length;
           const slowMs = (): number => this.syncMs.stores / (sync ? 1 : 5);
@@ -200,7 +206,11 @@ export class VirtualDisk {
       loadBootstrap: async () => disk.bootstrap,
       saveBootstrap: (record) => write(() => disk.saveBootstrap(record)),
       readNote: async (note) => notes.get(note),
-      setNote: (note, holds, text = '') => write(() => (holds ? notes.set(note, text) : notes.delete(note))),
+      setNote: (note, holds, text = '') =>
+        write(() => {
+          if (this.refusedNotes.has(note)) throw new Error('No space left on device');
+          return holds ? notes.set(note, text) : notes.delete(note);
+        }),
       close: async () => undefined,
     };
   }

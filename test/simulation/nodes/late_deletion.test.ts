@@ -113,36 +113,104 @@ test('a deletion that a recovery had lost leaves a gap when a member brings it b
     assert.equal(await scene.queried(b), undefined);
   }));
 
-test('a follower reports the gap if the owner of the write loses its disk', () =>
-  DeletionScene.run({ nodes: 5, copies: 5, shards: 1 }, async (scene, ...nodes) => {
+/** Cuts off the only shard's owner with one follower, and deletes on the other side. */
+async function deleteWithoutTwo(scene: DeletionScene): Promise<[VirtualNode, VirtualNode]> {
+  const { cluster } = scene;
+  const owner = cluster.node(cluster.table.shards[0]?.owner ?? '');
+  const [follower, other] = cluster.nodes.filter((one) => one !== owner) as [VirtualNode, VirtualNode];
+  cluster.network.cut(owner.id, [follower.id]);
+  cluster.network.cut(follower.id, [owner.id]);
+  await cluster.pause(20_000);
+  await scene.delete(other);
+  return [owner, follower];
+}
+
+test('a follower with a slow Raft log reports the gap if it crashes and the owner of the write loses its disk', () =>
+  DeletionScene.run({ nodes: 5, copies: 5, shards: 1 }, async (scene) => {
     const { cluster } = scene;
-    const owner = cluster.node(cluster.table.shards[0]?.owner ?? '');
-    const [follower, other] = nodes.filter((one) => one !== owner) as [VirtualNode, VirtualNode];
-    cluster.network.cut(owner.id, [follower.id]);
-    cluster.network.cut(follower.id, [owner.id]);
-    await cluster.pause(20_000);
-    await scene.delete(other);
+    const [owner, follower] = await deleteWithoutTwo(scene);
+    follower.disk.syncMs.raftLog = 1_500;
     const timeMs = scene.nowMs - 5 * minuteMs;
     await scene.send(owner, timeMs);
     owner.loseDisk();
+    follower.kill();
+    follower.disk.syncMs.raftLog = 0;
     for (const { id } of [owner, follower]) cluster.network.mend(id);
-    await owner.start();
+    await Promise.all([owner.start(), follower.start()]);
     await assertGapAt(scene, timeMs);
   }));
 
-test('members that a recovery gave up leave a gap if they accepted writes with their own quorum', () =>
-  DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
+for (const [at, role] of ['owner', 'follower'].entries())
+  test(`a write without a quorum fails for as long as its ${role} cannot note it`, () =>
+    DeletionScene.run({ nodes: 5, copies: 5, shards: 1 }, async (scene) => {
+      const nodes = await deleteWithoutTwo(scene);
+      const { refusedNotes } = (nodes[at] as VirtualNode).disk;
+      const timeMs = scene.nowMs - 5 * minuteMs;
+      refusedNotes.add('unlistedData');
+      await assert.rejects(scene.send(nodes[0], timeMs), /"status":503/);
+      refusedNotes.clear();
+      await scene.send(nodes[0], timeMs);
+    }));
+
+test('a gap that the disk refuses is committed before the samples are deleted', () =>
+  DeletionScene.run({ shards: 1 }, async (scene, a, _, c) => {
     const { cluster } = scene;
-    cluster.network.cut(a.id);
-    await cluster.pause(30_000);
-    await a.services?.recovery.run([b.id, c.id], true);
-    await scene.delete(a);
-    await scene.send(b, scene.nowMs - 5 * minuteMs);
-    cluster.network.mend(a.id);
-    await cluster.whole();
+    cluster.network.cut(c.id);
     await cluster.pause(20_000);
-    assert.deepEqual(
-      a.services?.gaps.list.map(({ cause }) => cause),
-      ['deleted_late'],
-    );
+    await scene.delete(a);
+    const timeMs = scene.nowMs - 5 * minuteMs;
+    await scene.send(c, timeMs);
+    c.disk.refusedNotes.add('pendingGaps');
+    cluster.network.mend(c.id);
+    while ((await c.copyOf(0, timeMs)).length > 0) await cluster.pause(10);
+    c.kill();
+    await c.start();
+    await assertGapAt(scene, timeMs);
   }));
+
+const restart = (node: VirtualNode) => interruptions.restarts(node);
+const beforeRejoining: Record<string, (scene: DeletionScene, ...nodes: VirtualNode[]) => unknown> = {
+  'run on': () => undefined,
+  'restart their workers': (_, ...nodes) => nodes.map((node) => node.crashWorker(0)),
+  'lose it': ({ cluster }, b) => {
+    cluster.network.cut(b.id);
+    return cluster.pause(30_000);
+  },
+  'restart apart': async ({ cluster }, b, c) => {
+    cluster.network.cut(b.id);
+    await Promise.all([b, c].map(restart));
+    await cluster.pause(30_000);
+  },
+};
+
+for (const [what, interrupt] of Object.entries(beforeRejoining))
+  test(`members that a recovery gave up leave a gap if they accept writes with their own quorum and ${what}`, () =>
+    DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
+      const { cluster } = scene;
+      cluster.network.cut(a.id);
+      await cluster.pause(30_000);
+      await a.services?.recovery.run([b.id, c.id], true);
+      await scene.delete(a);
+      await (what === 'run on' ? scene.restore(b) : scene.send(b, scene.nowMs - 5 * minuteMs));
+      await cluster.pause(2_000);
+      await interrupt(scene, b, c);
+      for (const { id } of [a, b]) cluster.network.mend(id);
+      await cluster.whole();
+      await cluster.pause(20_000);
+      assert.deepEqual([...new Set(a.services?.gaps.list.map(({ cause }) => cause))], ['deleted_late']);
+      assert.equal(await scene.queried(a), undefined);
+    }));
+
+test('members that were down during a recovery and a deletion leave no gap', async () => {
+  for (const seed of [1, 2])
+    await DeletionScene.run({ copies: 3, seed }, async (scene, a, b, c) => {
+      const { cluster } = scene;
+      await scene.send(a, scene.nowMs);
+      for (const node of [b, c]) node.kill();
+      await cluster.pause(20_000);
+      await a.services?.recovery.run([b.id, c.id], true);
+      await scene.delete(a);
+      await Promise.all([b.start(), c.start()]);
+      await scene.assertSamples(0);
+    });
+});

@@ -1,5 +1,6 @@
 /** The messages of the channel, and the header of a request. See docs/formats/channel.md. */
 import { ByteReader, ByteWriter } from '../../base/index.ts';
+import type { Backdating } from '../../model/index.ts';
 import { codedError, TransportError } from '../errors.ts';
 
 export const messageTypes = {
@@ -46,7 +47,9 @@ export interface ChannelRequest {
   readonly hasQuorum?: boolean;
   /** The sender's shard table was made without a quorum. */
   readonly isProvisional?: boolean;
-  /** Of a read or an append: the number of the last deletion that the sender knows. A read waits until it is applied. */
+  /** Of replication under such a table: the receiver persists it before it responds. */
+  readonly backdating?: Backdating | undefined;
+  /** The number of the last deletion that the sender knows. A read waits until it is applied. */
   readonly lastDeletion?: number;
   /** The number of splits that `shards` reflect. Default 0. */
   readonly splits?: number;
@@ -62,6 +65,7 @@ const flags = {
   zstd: 16,
   deletion: 32,
   splits: 64,
+  backdating: 128,
 } as const;
 
 const scratch = new ByteWriter();
@@ -76,6 +80,7 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
       (request.isProvisional ? flags.provisional : 0) |
       (request.lastDeletion ? flags.deletion : 0) |
       (request.splits ? flags.splits : 0) |
+      (request.backdating ? flags.backdating : 0) |
       (wantsZstd ? flags.zstd : 0),
   );
   scratch.text(request.kind);
@@ -85,6 +90,10 @@ export function encodeHeader(request: ChannelRequest, wantsZstd: boolean): Uint8
   for (const shard of request.shards) scratch.varint(shard);
   if (request.lastDeletion) scratch.varint(request.lastDeletion);
   if (request.splits) scratch.varint(request.splits);
+  if (request.backdating) {
+    scratch.varint(Math.ceil(request.backdating.untilMs));
+    scratch.varint(Math.ceil(request.backdating.ageMs));
+  }
   return scratch.bytes.subarray(0, scratch.length);
 }
 
@@ -113,6 +122,8 @@ export function decodeRequest(
     isProvisional: (bits & flags.provisional) !== 0,
     lastDeletion: (bits & flags.deletion) === 0 ? 0 : reader.varint(),
     splits: (bits & flags.splits) === 0 ? 0 : reader.varint(),
+    backdating:
+      (bits & flags.backdating) === 0 ? undefined : { untilMs: reader.varint(), ageMs: reader.varint() },
     wantsZstd: (bits & flags.zstd) !== 0,
   };
 }
