@@ -1,12 +1,13 @@
 /** Detects steps of the wall clock by comparing it with the monotonic clock. */
 import type { Clock } from './clock.ts';
 
-/** Smaller differences are slewing, or a thread that was descheduled between the two readings. */
+/** Smaller differences are slewing. */
 const stepMinMs = 1_000;
 
 /** The wall time at monotonic time zero. It is constant until the wall clock is set. */
 export function wallOriginMs(clock: Clock): number {
-  return clock.nowMs() - clock.monotonicMs();
+  // A thread that is descheduled between the two clocks reads too little, which would look like a step.
+  return Math.max(clock.nowMs() - clock.monotonicMs(), clock.nowMs() - clock.monotonicMs());
 }
 
 export class ClockSteps {
