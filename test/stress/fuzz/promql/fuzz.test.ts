@@ -6,9 +6,7 @@ import { drawText, lengthMax } from './strings.ts';
 
 const texts = 10_000;
 
-test('no random or mutated text crashes the parser, takes long or leaves memory behind', {
-  timeout: 60_000,
-}, async () => {
+test('no random or mutated text crashes the parser, takes long or leaves memory behind', async () => {
   const { troubles, valid, ...result } = await fuzz({ seed: 1, texts });
   const shown = troubles.map(({ index, what }) => `${index} ${drawText(1, index).slice(0, 100)}: ${what}`);
   assert.deepEqual(shown, []);
