@@ -16,6 +16,7 @@ import type { ClusterOptions } from './options.ts';
 import type { Peers } from './peers.ts';
 import type { PlacementReporter } from './placement_reporter.ts';
 import { ProvisionalMode } from './provisional_mode.ts';
+import { generationOf } from './raft/generation.ts';
 import type { ShardTable } from './ring/shard_table.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
 import type { Subscribers } from './subscribers.ts';
@@ -182,6 +183,9 @@ export class Shards {
    */
   withCommittedTable(changes: ReadonlySet<ControlChange>): ReadonlySet<ControlChange> {
     if (this.committed === undefined) return changes;
+    // The leader of a recovered group is heard before its snapshot arrives, and the table is still the former group's.
+    const { term, applied } = this.#deps.node;
+    if (this.provisional.isActive && generationOf(term) > generationOf(applied.term)) return changes;
     const isNews = !this.#isCurrent || (this.provisional.isActive && !this.#cluster.raft.lacksQuorum);
     // The policy that was read from the log may never have been committed.
     const replaced: ControlChange[] =

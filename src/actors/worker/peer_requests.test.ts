@@ -17,6 +17,14 @@ import { PeerRequests } from './peer_requests.ts';
 
 type Parts = ConstructorParameters<typeof PeerRequests>[0];
 
+const newView = () => ({
+  isAt: () => true,
+  awaitSplits: async () => undefined,
+  self: 'a',
+  isProvisional: false,
+  deletions: { last: 7 } as never,
+});
+
 /** A worker that has the even shards. */
 function serverOf(
   parts: Partial<Parts>,
@@ -35,7 +43,7 @@ function serverOf(
 }
 
 test('what an owner stores without a quorum does not count for a sender that has one', async () => {
-  const view = { isAt: () => true, awaitSplits: async () => undefined, self: 'a', isProvisional: false };
+  const view = newView();
   let appends = 0;
   const append = async () => {
     appends++;
@@ -56,7 +64,7 @@ test('what an owner stores without a quorum does not count for a sender that has
 });
 
 test('the parts of a write for one node are one request, and each has its own outcome from its worker', async () => {
-  const view = { isAt: () => true, awaitSplits: async () => undefined, self: 'a', isProvisional: false };
+  const view = newView();
   const known = new Set<unknown>();
   const append = async ({ shard, batch }: ShardBatch, request?: { lastDeletion?: number }) => {
     known.add(request?.lastDeletion);
@@ -119,13 +127,15 @@ test('frames of an owner without a quorum are acknowledged only after the node h
 
 test("a follower does not acknowledge clients' samples to an owner that lacks one of its deletions", async () => {
   const control = new TestInbox<ControlMessage>('/control');
-  const view = { isAt: () => true, deletions: { last: 7 } };
+  const view = newView();
   const serve = serverOf({ view, control, replicate: async (frames) => frames });
   const send = async (request: Partial<ChannelRequest>) => {
     const payload = Uint8Array.of(1, 1, 0, 0);
     const response = serve({ kind: requestKinds.replicate, payload, isProvisional: true, ...request });
     await setImmediate();
-    control.take().replyTo.ok(undefined);
+    const note = control.take();
+    assert.ok(isCall(noteUnlistedCall, note));
+    note.replyTo.ok(undefined);
     return response;
   };
   const backdating = { untilMs: 9, ageMs: 1 };

@@ -19,7 +19,7 @@ test('workers are asked with the current shard table until they have declared al
   let isCaughtUp = false;
   let version = 7;
   const unlisted = { times: 0 };
-  const pendingGaps = { list: [{ cause: 'deleted_late', fromMs: 0, toMs: 1 }] };
+  const pendingGaps = { list: [{ cause: 'deleted_late', fromMs: 0, toMs: 1 } as const] };
   const stop = keepDeclared({
     workers,
     clock: scheduler.clock,

@@ -3,7 +3,7 @@
  * first. docs/design/replication.md has the rules.
  */
 import type { UnorderedWrites } from '../../cluster/index.ts';
-import { type Clock, CodedError, clockToleranceMs, errorText } from '../../lib/base/index.ts';
+import { type Clock, CodedError, clockToleranceMs, delay, errorText } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import {
   type Backdating,
@@ -36,6 +36,8 @@ const notedAheadMs = 5_000;
 /** A gap of more metrics does not list them. */
 const metricsMax = 500;
 const stateWaitMs = 5_000;
+/** After a failure, the next message of any replica starts another attempt. */
+const retryMs = 1_000;
 
 /** The time from which the deletion may remove samples that were written after it. */
 function doubtFromMs(
@@ -142,7 +144,9 @@ export class LateDeletions {
       () => true,
       () => false,
     );
-    if (!isKept || !(await warns)) throw missedDeletionError(view.self);
+    if (isKept && (await warns)) return;
+    await delay(this.#deps.clock, retryMs);
+    throw missedDeletionError(view.self);
   }
 
   /** Empty if the deletion removes nothing from these replicas. */

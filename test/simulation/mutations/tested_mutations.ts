@@ -93,6 +93,13 @@ export const testedMutations: readonly Mutation[] = [
       'and run on',
     ],
     [
+      'a heartbeat brings the former table back',
+      'cluster/shards',
+      'generationOf(term) > generationOf(applied.term)',
+      'false',
+      'before its snapshot',
+    ],
+    [
       'a restart forgets a former quorum',
       'cluster/shards',
       'this.#options.storedUntilMs ?? 0',

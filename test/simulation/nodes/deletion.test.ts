@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { clockToleranceMs } from '../../../src/lib/base/index.ts';
 import { DeletionScene } from './deletion_scene.ts';
 import { hurt, losses, moves, passingInjuries } from './injuries.ts';
 
@@ -72,6 +73,8 @@ test('series that are deleted after a recovery do not return with a member that 
     await scene.write(a, scene.nowMs, 'kept');
     for (const node of [b, c]) node.kill();
     await scene.cluster.until('there is no leader', () => a.cluster?.raft.leader() === undefined);
+    // Otherwise the members cannot tell by their clocks that they stopped before the deletion.
+    await scene.cluster.pause(2 * clockToleranceMs);
     await a.services?.recovery.run([b.id, c.id], true);
     assert.ok((await scene.delete(a)) < 3_000);
     await scene.cluster.pause(20_000);
@@ -129,6 +132,11 @@ test('a deletion after a recovery applies to members whose old group has committ
     await scene.cluster.pause(1_000);
     await scene.delete(b, 'other');
     scene.cluster.network.mend(a.id);
+    await scene.cluster.whole();
+    await scene.cluster.pause(20_000);
+    assert.equal(await scene.queried(a), undefined, 'the old group may have accepted later writes');
+    await a.use(({ gaps }) => gaps.change((all) => all.filter(({ cause }) => cause !== 'deleted_late')));
+    await scene.cluster.pause(1_000);
     await scene.assertSamples(0);
   }));
 

@@ -214,3 +214,25 @@ test('members that were down during a recovery and a deletion leave no gap', asy
       await scene.assertSamples(0);
     });
 });
+
+test('a member without a quorum leaves no gap if it hears the recovered leader before its snapshot', () =>
+  DeletionScene.run({ copies: 3 }, async (scene, a, b, c) => {
+    const { cluster } = scene;
+    await scene.send(a, scene.nowMs);
+    c.kill();
+    cluster.network.cut(b.id);
+    await cluster.pause(30_000);
+    await a.services?.recovery.run([b.id, c.id], true);
+    await scene.delete(a);
+    await cluster.pause(30_000);
+    b.disk.syncMs.raftLog = 500;
+    cluster.network.mend(b.id);
+    await cluster.until(
+      'it is replacing its log',
+      () => b.cluster?.unlisted.writes.formerGroupUntilMs !== undefined,
+    );
+    assert.ok(Number(b.cluster?.unlisted.writes.formerGroupUntilMs) < scene.nowMs - 45_000);
+    b.disk.syncMs.raftLog = 0;
+    await c.start();
+    await scene.assertSamples(0);
+  }));
