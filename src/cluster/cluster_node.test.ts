@@ -176,7 +176,7 @@ test('with two replicas, any node can remove a replica from the in-sync set and 
   await Promise.all([stop(a), stop(b)]);
 });
 
-test("three nodes form one Raft group and call each other; a dead node's shards move in time, and it rejoins", async () => {
+test("three nodes form one Raft group; a dead node's shards move in time, and it rejoins", async () => {
   const a = await start({ nodeId: 'a', expect: 3 });
   const seed = { expect: 3, join: [a.peers.advertiseAddress] };
   const b = await start({ nodeId: 'b', ...seed });
@@ -196,8 +196,6 @@ test("three nodes form one Raft group and call each other; a dead node's shards 
     await node.raft.propose({ kind: 'recordNotification', entry });
     assert.deepEqual(node.raft.keyed('notification').get(node.nodeId)?.payload, payload(node.nodeId));
   }
-
-  await callsPass(a, b);
 
   const leader = nodes.find((node) => node.raft.isLeader()) ?? a;
   const rest = nodes.filter((node) => node !== leader);
@@ -233,7 +231,13 @@ test("three nodes form one Raft group and call each other; a dead node's shards 
   await Promise.all([back, ...rest].map(stop));
 });
 
-async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
+test('nodes call each other, also with a large request', async () => {
+  // The large request delays the probes in this one thread, and calls to a member that is declared dead are cancelled.
+  const gossip = { suspicionFactor: 600 };
+  const a = await start({ nodeId: 'a', expect: 2, gossip, dataPath: join(folder, 'caller') });
+  const seed = { expect: 2, join: [a.peers.advertiseAddress] };
+  const b = await start({ nodeId: 'b', ...seed, gossip, dataPath: join(folder, 'called') });
+  await Promise.all([a, b].map((node) => when(node, () => owners(node).length === 2)));
   const options = { deadlineMs: 60_000 };
   await assert.rejects(
     a.peers.client('b').deliver(create(EnvelopeSchema), options),
@@ -283,7 +287,8 @@ async function callsPass(a: ClusterNode, b: ClusterNode): Promise<void> {
     a.peers.client('nobody').request({ kind: 'echo', ...options }),
     (error) => error instanceof TransportError && error.code === transportErrorCodes.unknownNode,
   );
-}
+  await Promise.all([a, b].map(stop));
+});
 
 test('a wrong secret or cluster name is refused, and both nodes log it once', async () => {
   const host = recordingLog();
