@@ -47,6 +47,11 @@ test('a node that was down for seconds catches up without a shard being copied',
     const [first, second, third] = cluster.nodes;
     assert.ok(first !== undefined && second !== undefined && third !== undefined);
     await untilUp(cluster);
+    // A shard that gets its first record during the outage would count as whole.
+    await until('every job has its rule result', async () => {
+      const { data } = await query(third.url, 'count_over_time(job:up:sum[1m]) > 1');
+      return data.result.length === 3 || undefined;
+    });
     const fromSeconds = await settledTime(third.url);
     await allCopied(cluster);
     const others = [first, third];
