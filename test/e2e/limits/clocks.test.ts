@@ -74,7 +74,9 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
   for (const { url } of nodes) {
     await until('the corrected node has its samples back', async () => {
       const { data, warnings } = await query(url, countMonth);
-      return (data.result[0]?.value[1] === '1200' && warnings === undefined) || undefined;
+      const count = data.result[0]?.value[1];
+      if (count === '1200' && warnings === undefined) return true;
+      throw new Error([count, warnings, ...nodes.map(({ log }) => log)].join('\n'));
     });
   }
 });

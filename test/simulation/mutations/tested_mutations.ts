@@ -12,6 +12,12 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy('regression', 'src/storage/replication/repair/scrubber.test.ts', [
+    'a refill misses shards that move',
+    'storage/replication/repair/scrubber',
+    'this.#refill?.owned.has(shard)',
+    'true',
+  ]),
   ...noticedBy('regression', 'test/simulation/nodes/authority.test.ts', [
     'a backup trusts a stale table',
     'storage/transfer/shard_reads',

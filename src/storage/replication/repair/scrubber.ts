@@ -31,6 +31,15 @@ export interface ScrubberDeps extends Omit<ScrubDeps, 'checkStore'> {
   readonly onRepairNeeded?: () => void;
 }
 
+/** The last scrub for a refill. */
+interface Refill {
+  readonly key: string;
+  readonly scrub: Scrub;
+  readonly owned: ReadonlySet<number>;
+  readonly attempts: number;
+  readonly atMs: number;
+}
+
 export class Scrubber {
   readonly #deps: ScrubberDeps;
   readonly #completed: Gauge;
@@ -39,10 +48,7 @@ export class Scrubber {
   #state: ScrubStatus['state'] = 'idle';
   #nextScrubMs: number;
   #nextSuspicionMs = 0;
-  /** The last scrub for a refill. */
-  #refill:
-    | { readonly key: string; readonly scrub: Scrub; readonly attempts: number; readonly atMs: number }
-    | undefined;
+  #refill: Refill | undefined;
 
   constructor(deps: ScrubberDeps) {
     this.#deps = deps;
@@ -113,14 +119,17 @@ export class Scrubber {
   }
 
   #refillExpired(): void {
-    const { clock, hosted, log } = this.#deps;
+    const { clock, hosted, view, log } = this.#deps;
     const refillable = hosted.unevenRetention.filter(({ refillMark }) => refillMark !== undefined);
     if (refillable.length === 0 || this.#isVerifying) return;
     const key = refillable
       .map(({ nodeId, refillMark }) => `${nodeId}/${refillMark}`)
       .sort()
       .join();
-    const last = this.#refill?.key === key ? this.#refill : undefined;
+    // Only owners reconcile, and a node that has restarted with the new limit gets its shards back later.
+    const owned = hosted.hosted.filter((shard) => view.owns(shard));
+    const isCovered = owned.every((shard) => this.#refill?.owned.has(shard));
+    const last = this.#refill?.key === key && isCovered ? this.#refill : undefined;
     const atMs = clock.monotonicMs();
     if (last !== undefined) {
       const isComplete = last.scrub.progress === 1 && last.scrub.skippedShards.size === 0;
@@ -133,7 +142,8 @@ export class Scrubber {
     }
     const nodes = refillable.map(({ nodeId }) => nodeId);
     log.info({ nodes }, 'A retention limit was raised; restoring expired samples from other replicas');
-    this.#refill = { key, scrub: this.#start('refill'), attempts: (last?.attempts ?? 0) + 1, atMs };
+    const attempts = (last?.attempts ?? 0) + 1;
+    this.#refill = { key, owned: new Set(owned), scrub: this.#start('refill'), attempts, atMs };
   }
 
   #start(kind: ScrubKind): Scrub {
