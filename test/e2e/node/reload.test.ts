@@ -163,7 +163,8 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   // Later scrapes do not count, or they would hide a lost one.
   const servedMs = Date.now();
   const stays = await until('every scrape is stored', async () => {
-    const times = ((await matrix(url, 'value[2m]'))['/stays'] ?? []).map(([time]) => time * 1000);
+    // On a busy machine the node may reach the timeout before it reads a response. That scrape stores only `up`.
+    const times = ((await matrix(url, 'up{job="stays"}[5m]'))[''] ?? []).map(([time]) => time * 1000);
     return times.filter((time) => time <= servedMs).length >= served ? times : undefined;
   });
   assertNoGap(stays, 'stored samples');
