@@ -16,7 +16,7 @@ jobs:
         script: [run, full]
     # Not in a container: the image and the chart need the runner's Docker.
     runs-on: ubuntu-latest
-    timeout-minutes: 120
+    timeout-minutes: 240
     steps:
       - uses: actions/checkout@v6
         with:
