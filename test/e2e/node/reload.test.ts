@@ -164,7 +164,11 @@ test('reloads leave unchanged targets alone, end removed ones and take changed i
   const servedMs = Date.now();
   const stays = await until('every scrape is stored', async () => {
     // On a busy machine the node may reach the timeout before it reads a response. That scrape stores only `up`.
-    const times = ((await matrix(url, 'up{job="stays"}[5m]'))[''] ?? []).map(([time]) => time * 1000);
+    const ups = (await matrix(url, 'up{job="stays"}[5m]'))[''] ?? [];
+    const values = new Map((await matrix(url, 'value[10m]'))['/stays']);
+    const lost = ups.filter(([time, up]) => up === '1' && !values.has(time));
+    if (lost.length > 0) throw new Error(`successful scrapes without their sample: ${lost.join(' ')}`);
+    const times = ups.map(([time]) => time * 1000);
     return times.filter((time) => time <= servedMs).length >= served ? times : undefined;
   });
   assertNoGap(stays, 'stored samples');
