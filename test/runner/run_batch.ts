@@ -1,5 +1,5 @@
 /** Runs test files in one child process. A crash or a hang fails the current file, and the rest get a new process. */
-import { fork } from 'node:child_process';
+import { fork, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { getPriority, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -28,6 +28,21 @@ export async function runBatch(files: readonly string[], options: BatchOptions):
   for (let done = 0; done < files.length; ) done += await runProcess(files.slice(done), options);
 }
 
+/** A process group would need its own session, and Linux compares priorities only within a session. */
+function descendantsOf(pid: number): number[] {
+  const { stdout } = spawnSync('pgrep', ['-P', String(pid)], { encoding: 'utf8' });
+  const children = stdout?.match(/\d+/g)?.map(Number) ?? [];
+  return children.flatMap((child) => [child, ...descendantsOf(child)]);
+}
+
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
 /** Resolves with the number of files that have a result. */
 async function runProcess(files: readonly string[], options: BatchOptions): Promise<number> {
   const child = fork(`${import.meta.dirname}/batch_process.ts`, files, {
@@ -42,7 +57,12 @@ async function runProcess(files: readonly string[], options: BatchOptions): Prom
       output += chunk;
     });
   }
-  const deadline = setTimeout(() => child.kill('SIGKILL'), options.fileDeadlineMs);
+  const stop = (): void => {
+    const started = child.pid === undefined ? [] : descendantsOf(child.pid);
+    child.kill('SIGKILL');
+    for (const pid of started) killIfRunning(pid);
+  };
+  const deadline = setTimeout(stop, options.fileDeadlineMs);
   const finish = (outcome: Outcome): void => {
     // The process may also fail while it exits.
     const index = Math.min(done++, files.length - 1);
@@ -57,7 +77,6 @@ async function runProcess(files: readonly string[], options: BatchOptions): Prom
     deadline.refresh();
   };
   child.on('message', (outcome) => finish(outcome as Outcome));
-  const stop = (): void => void child.kill();
   process.on('exit', stop);
 
   const closed = once(child, 'close');

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { waitMs } from '../../src/lib/base/testing/until.ts';
 import { longSuites } from './suites.ts';
 import { batchesOf, testFiles, tierOf } from './tiers.ts';
 
@@ -113,6 +116,21 @@ test('a file that keeps its process alive fails at the deadline', () => {
   const { status, stdout } = run(["test('a', () => { setInterval(() => {}, 100); });"], '--deadline=1');
   assert.equal(status, 1);
   assert.match(stdout, /^✖ src\/part\/0\.mjs: not finished within 1 s/m);
+});
+
+test('a runner that ends takes the processes of its tests with it', {
+  skip: spawnSync('pgrep').error !== undefined && 'needs pgrep',
+}, async (context) => {
+  const server = createServer().listen(0, '127.0.0.1');
+  context.after(() => server.close());
+  await once(server, 'listening');
+  const node = `net.connect(${(server.address() as AddressInfo).port}, '127.0.0.1', () => console.log('up'))`;
+  const body = `import { spawn } from 'node:child_process';
+    spawn(process.execPath, ['-e', ${JSON.stringify(node)}]).stdout.on('data', () => process.kill(process.ppid));`;
+  assert.equal(run([body]).status, 143);
+  const [socket] = await once(server, 'connection');
+  context.after(() => socket.destroy());
+  await once(socket.resume(), 'close', { signal: AbortSignal.timeout(waitMs) });
 });
 
 test('a skip fails the run only with --no-skips', () => {
