@@ -7,7 +7,7 @@ import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type FileResult, runBatch } from './run_batch.ts';
-import { batchesOf, isTier, startsProcesses, testFiles } from './tiers.ts';
+import { batchesOf, isExclusive, isTier, startsProcesses, testFiles } from './tiers.ts';
 
 const slowestShown = 15;
 /** `--no-skips` tolerates skips that installing software cannot fix: a missing privilege, or no IPv6. */
@@ -57,9 +57,11 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
       for (let batch = queue.shift(); batch !== undefined; batch = queue.shift())
         await runBatch(batch, { fileDeadlineMs, isBackground, onResult });
     });
-  const alone = files.filter(startsProcesses).map((file) => [file]);
+  const alone = files.filter((file) => startsProcesses(file) && !isExclusive(file)).map((file) => [file]);
   const shared = batchesOf(files.filter((file) => !startsProcesses(file)));
   await Promise.all([...lanes(clusters, alone, false), ...lanes(cores + 1, shared, alone.length > 0)]);
+  for (const file of files.filter(isExclusive))
+    await runBatch([file], { fileDeadlineMs, isBackground: false, onResult });
   return results;
 }
 

@@ -82,8 +82,18 @@ const computing = [
   'test/compatibility/upgrade/released_data.test.ts',
 ];
 
-/** These watch the heap or the threads of their process, so they do not share it. */
-const solitary = ['src/lib/base/memory.test.ts', 'src/lib/runtime/threads/threads.test.ts'];
+/** These do not share a process. Two watch its heap or its threads, and the last would make its batch outlast all others. */
+const solitary = [
+  'src/lib/base/memory.test.ts',
+  'src/lib/runtime/threads/threads.test.ts',
+  'test/simulation/nodes/history.test.ts',
+];
+
+/**
+ * These run last and alone. One keeps the cores busy for minutes, which starves other clusters. The other takes most of a
+ * node's CPU time away, and checks what the node does with the rest.
+ */
+const exclusive = ['test/e2e/limits/owed_memory.test.ts', 'test/e2e/node/drill_load.test.ts'];
 
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
@@ -96,6 +106,8 @@ export function tierOf(file: string): Tier {
 }
 
 export const startsProcesses = (file: string): boolean => !matches(file, computing);
+
+export const isExclusive = (file: string): boolean => matches(file, exclusive);
 
 /**
  * The files of a top-level folder of src/ share a process, as do those of any other folder. The batches are the same in every
@@ -118,7 +130,7 @@ function alternatives(pattern: string): string[] {
 
 /** Throws if a pattern matches no file, because a renamed test would otherwise change its tier unnoticed. */
 export function testFiles(tier: Tier | 'all', files: readonly string[] = globSync(allTests)): string[] {
-  const unused = [shard, ...quick, ...slow, ...core, ...computing, ...solitary]
+  const unused = [shard, ...quick, ...slow, ...core, ...computing, ...solitary, ...exclusive]
     .flatMap(alternatives)
     .filter((pattern) => !files.some((file) => matchesGlob(file, pattern)));
   if (unused.length > 0) throw new Error(`test/runner/tiers.ts: no test file matches ${unused.join(', ')}`);

@@ -101,20 +101,3 @@ test('local --drill injects its faults and measures scrapes', async () => {
   assert.match(stdout, /> Restarting the leader.*> All nodes are in sync.*\nPASSED\.\n$/s);
   assert.match(stdout, /Longest scrape gap +[\d.]+ s at an interval of 1\.0 s/);
 });
-
-test('local --drill shows that a slow node, a slow disk and a cut link are named, and lose nothing', async () => {
-  const words = ['local', `--base-port=${await freePortRange()}`, '--drill=slow-node,slow-disk,cut-link'];
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...words, '--', '--workers=1']);
-  const [slowNode = '', slowDisk = '', cutLink = '', end = ''] = stdout.split('> All nodes are in sync');
-  assert.match(slowNode, /> Letting (node-\d) run.*\1 is demoted/s);
-  assert.match(slowDisk, /writes take .* is demoted/);
-  assert.match(cutLink, /Requests between node-\d and node-\d get no response.* is demoted/);
-  assert.match(end, /\nPASSED\.\n$/);
-});
-
-test('local --drill shows that a flood of writes is slowed down, and loses nothing', async () => {
-  const words = ['local', `--base-port=${await freePortRange()}`, '--drill=flood'];
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...words, '--', '--workers=1']);
-  assert.match(stdout, /ended: [1-9]\d+ requests were accepted, \d+ got 503, and 0 failed/);
-  assert.match(stdout, /no change of leader\.\nPASSED\.\n$/);
-});
