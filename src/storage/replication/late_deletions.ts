@@ -140,13 +140,13 @@ export class LateDeletions {
     const isListed = (shard: number): boolean =>
       view.state.pendingLosses?.some((one) => hasShard(one, shard)) === true;
     const warns = view.until(() => gap.shards?.numbers.every(isListed) === true, stateWaitMs);
-    const isKept = await callThread(this.#deps.control, addLossCall, gap).then(
-      () => true,
-      () => false,
+    const failure = await callThread(this.#deps.control, addLossCall, gap).then(
+      async () => ((await warns) ? undefined : 'its gap is not listed'),
+      (error: unknown) => `failed to record its gap: ${errorText(error)}`,
     );
-    if (isKept && (await warns)) return;
+    if (failure === undefined) return;
     await delay(this.#deps.clock, retryMs);
-    throw missedDeletionError(view.self);
+    throw missedDeletionError(view.self, failure);
   }
 
   /** Empty if the deletion removes nothing from these replicas. */

@@ -25,6 +25,7 @@ export function noTableError(): CodedError {
   return new CodedError(actorErrorCodes.unavailable, 'this node has not received the shard table yet');
 }
 
-export function missedDeletionError(nodeId: string): CodedError {
-  return new CodedError(actorErrorCodes.unavailable, `${nodeId} has not applied the latest deletion yet`);
+export function missedDeletionError(nodeId: string, reason?: string): CodedError {
+  const text = `${nodeId} has not applied the latest deletion yet`;
+  return new CodedError(actorErrorCodes.unavailable, reason === undefined ? text : `${text}: ${reason}`);
 }
