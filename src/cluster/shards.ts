@@ -157,7 +157,7 @@ export class Shards {
 
   /** The last time at which this node may have stored anything under a committed table. */
   get #committedUntilMs(): number {
-    if (!this.#isCurrent) return this.#options.storedUntilMs ?? 0;
+    if (!this.#isCurrent) return this.#options.storedUntilMs;
     return this.provisional.activeSinceMs ?? this.#deps.clock.nowMs();
   }
 

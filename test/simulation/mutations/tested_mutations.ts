@@ -108,7 +108,7 @@ export const testedMutations: readonly Mutation[] = [
     [
       'a restart forgets a former quorum',
       'cluster/shards',
-      'this.#options.storedUntilMs ?? 0',
+      'this.#options.storedUntilMs',
       '0',
       'restart apart',
     ],

@@ -162,6 +162,7 @@ export class VirtualCluster {
       version: '0',
       configHash: '',
       dataPath: '',
+      storedUntilMs: 0,
       httpAddress: '',
       alertmanagerAddress: '',
       ...(replaceAfterMs !== undefined && { replaceAfterMs }),
