@@ -189,10 +189,10 @@ export class TargetAssigner {
   }
 
   #sync(): TargetsSync {
-    const incomplete = [...this.#jobs.values()].filter(({ isComplete }) => !isComplete);
+    const complete = [...this.#jobs.values()].filter(({ isComplete }) => isComplete);
     return {
       shards: this.#owned.flatMap((isOwned, shard) => (isOwned ? [shard] : [])),
-      incompleteJobs: incomplete.map(({ name }) => name),
+      completeJobs: complete.map(({ name }) => name),
     };
   }
 

@@ -228,15 +228,21 @@ test('the list of targets counts as complete only for synced shards and jobs', a
   const world = await new World().begin();
   const { hasAllTargets } = world.staleness;
   assert.equal(hasAllTargets('j', 1), false);
-  world.manager.synced({ shards: [1], incompleteJobs: ['j'] });
+  world.manager.synced({ shards: [1], completeJobs: [] });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('removed', 1)], [false, true]);
-  world.manager.synced({ shards: [1], incompleteJobs: [] });
+  world.manager.synced({ shards: [1], completeJobs: ['j'] });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('j', 2)], [true, false]);
   const settings = { configs: [config], isPartial: true, settleMs: 0, evaluationIntervalMs: 1 };
   await world.scheduler.runUntilSettled(world.manager.configure(settings));
   assert.equal(hasAllTargets('j', 1), false);
-  world.manager.synced({ shards: [1], incompleteJobs: [] });
+  world.manager.synced({ shards: [1], completeJobs: ['j'] });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('unread', 1)], [true, false]);
+});
+
+test('no job counts as removed before the first configuration', () => {
+  const world = new World();
+  world.manager.synced({ shards: [1], completeJobs: [] });
+  assert.equal(world.staleness.hasAllTargets('j', 1), false);
 });
 
 test('a reload leaves unchanged jobs and their beat alone, and keeps the targets of changed ones', async () => {
@@ -383,7 +389,7 @@ test('targets that there is no memory for are named in the status, and start whe
       .map(({ message }) => message);
   world.use.share = 0.95;
   await world.begin(...Array.from({ length: 100 }, (_, i) => `t:${i}`));
-  world.manager.synced({ shards: [0], incompleteJobs: [] });
+  world.manager.synced({ shards: [0], completeJobs: ['j'] });
   const skipped = world.manager
     .activeTargets()
     .filter(({ lastError }) => /^scrape skipped/.test(`${lastError}`));

@@ -50,10 +50,11 @@ export interface TargetsUpdate {
   readonly refusal: string;
 }
 
-/** The worker has been sent all targets in these shards, except those of jobs whose discovery has no full result yet. */
+/** The worker has been sent all targets of these jobs in these shards. */
 export interface TargetsSync {
   readonly shards: readonly number[];
-  readonly incompleteJobs: readonly string[];
+  /** Those whose discovery has had a full result. The worker may have jobs that the sender does not know yet. */
+  readonly completeJobs: readonly string[];
 }
 
 export interface ScrapeSettings {
