@@ -56,11 +56,8 @@ test('no route shows or changes the data of another team', async (context) => {
         );
       }
       empty = empty.filter(({ team, text }) => !text.includes(team.word));
-      assert.deepEqual(
-        empty.map(({ route, text }) => `${nameOf(route)}: ${text}`),
-        [],
-      );
-      return true;
+      if (empty.length === 0) return true;
+      throw new Error(empty.map(({ route, text }) => `${nameOf(route)}: ${text}`).join('\n'));
     },
     { intervalMs: 1_000 },
   );

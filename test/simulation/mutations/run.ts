@@ -63,8 +63,9 @@ const passing = new Set<string>();
 
 function unlessItAlwaysFails(copy: string, words: readonly string[]): string | undefined {
   const command = words.join(' ');
-  if (!passing.has(command) && run(copy, words).status !== 0)
-    return `${command} fails without the mutation too`;
+  if (passing.has(command)) return undefined;
+  const { status, stdout, stderr } = run(copy, words);
+  if (status !== 0) return `${command} fails without the mutation too: ${stdout}${stderr}`;
   passing.add(command);
   return undefined;
 }
