@@ -343,6 +343,8 @@ describe("a team's dashboards", { skip: withoutBrowser }, () => {
     assert.match(await run(second, 'backup', backups), /3 dashboards/);
     await page.goto('about:blank');
     await third.kill();
+    // A leader knows that it is current until its lease ends.
+    await until('the survivor does not lead', async () => (await second.view()).leader !== second.name);
     await page.goto(`${second.url}/d/links`);
     await see(page, 'recent changes to saved dashboards may be missing');
     await see(page, 'Traces');
