@@ -229,6 +229,24 @@ test('a write that waits for replicas fails, to be repeated, when the quorum is 
   assert.deepEqual(world.settled, ['no one', 'one']);
 });
 
+test('when the quorum returns, the in-sync set is not accurate while an earlier join may be committed', async () => {
+  const world = newOwner();
+  world.table({ inSync: ['a'] });
+  await world.pass(1_000);
+  assert.deepEqual(world.asked(), ['+b']);
+  world.peer = undefined;
+  world.table({ inSync: ['a'] }, ['a'], true);
+  world.append('one');
+  await world.pass(50);
+  world.table({ inSync: ['a'] });
+  await world.pass(500);
+  const { replication } = world.node;
+  assert.deepEqual([world.settled, world.asked(), replication.isInSyncSetAccurate], [['one'], ['-b'], false]);
+  world.table({ inSync: ['a'], lastLeave: 5 });
+  await world.pass(50);
+  assert.equal(replication.isInSyncSetAccurate, true);
+});
+
 test('a node that is down or does not respond is not proposed to join, even if it was caught up', async () => {
   const world = newOwner();
   world.table({});

@@ -117,11 +117,11 @@ export class Replication {
     this.#splitAtMs = this.#deps.clock.monotonicMs();
   }
 
-  /** Whether every actor has seen the current table, and no follower that it lists as in sync lacks anything. */
+  /** Whether every actor has seen the current table, and every follower that is in sync, or may yet join, has everything. */
   get isInSyncSetAccurate(): boolean {
     const current = [...this.running.values()].filter(({ state }) => state.cluster === this.#view.state);
     const isAccurate = ({ state, follower }: Followed): boolean =>
-      isCaughtUp(follower) || !isInSync(state, follower);
+      isCaughtUp(follower) || !(isInSync(state, follower) || follower.joining?.isUnsure === true);
     return current.length === this.actors.size && this.#followed().every(isAccurate);
   }
 

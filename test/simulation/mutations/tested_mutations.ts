@@ -281,6 +281,12 @@ export const testedMutations: readonly Mutation[] = [
       ' || follower.joining !== undefined',
       '',
     ],
+    [
+      'without a replica proposed before the quorum was lost',
+      'storage/replication/machine/step',
+      ' || !wasCommitted',
+      '',
+    ],
     ['across epochs', 'storage/replication/machine/step', ' || entry.epoch !== before.epoch', ''],
     [
       'before a former replica knows of the move',

@@ -41,6 +41,61 @@ test('the survivor of two nodes sends the samples that the other missed, but not
   await cluster.world.runUntil(run());
 });
 
+/** Restarts `other` out of sync, and holds back the survivor's proposals to add it. Resolves with a function that makes them. */
+async function withJoinsInFlight(cluster: VirtualCluster): Promise<() => Promise<unknown>> {
+  const [survivor, other] = cluster.nodes as [VirtualNode, VirtualNode];
+  await other.stop();
+  await cluster.pause(10_000);
+  await writeAt(cluster, survivor);
+  // Its return begins an epoch in which no replica has left, so nothing voids a join.
+  other.loseDisk();
+  const raft = survivor.cluster?.raft ?? assert.fail();
+  const propose = raft.propose.bind(raft);
+  const joins: Parameters<typeof propose>[0][] = [];
+  raft.propose = (command, ...rest) => {
+    if (command.kind !== 'changeInSync' || !command.isInSync) return propose(command, ...rest);
+    joins.push(command);
+    return Promise.reject(new Error('timed out'));
+  };
+  await other.start();
+  await cluster.pause(10_000);
+  assert.deepEqual([joins.length > 0, raft.group()?.voters.length], [true, 2]);
+  return () => {
+    raft.propose = propose;
+    return Promise.all(joins.map((command) => propose(command)));
+  };
+}
+
+async function writeAt(cluster: VirtualCluster, node: VirtualNode): Promise<void> {
+  const builder = new WriteBatchBuilder();
+  for (let i = 0; i < series; i++) builder.add(labelsOf(i), cluster.world.clock.nowMs(), i);
+  assert.equal((await node.ingest(builder.finish())).unavailable, 0);
+}
+
+for (const restarts of [false, true])
+  test(`the survivor takes writes${restarts ? ' after a restart' : ''} if the other node died while it joined`, async () => {
+    const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8 });
+    const run = async (): Promise<void> => {
+      await cluster.start();
+      const [survivor, other] = cluster.nodes as [VirtualNode, VirtualNode];
+      const proposeLate = await withJoinsInFlight(cluster);
+      other.kill();
+      if (restarts) {
+        survivor.kill();
+        await survivor.start();
+      }
+      await cluster.pause(minuteMs / 2);
+      await writeAt(cluster, survivor);
+      const endMs = cluster.world.clock.nowMs();
+      await other.start();
+      if (!restarts) await proposeLate();
+      await cluster.whole();
+      assert.equal(await cluster.differingShard(endMs), undefined);
+      assert.equal((await other.query('count_over_time(m[1h]) == 2', endMs))?.length, series);
+    };
+    await cluster.world.runUntil(run());
+  });
+
 test('a node that continues alone soon after its start sends the other everything that it missed', async () => {
   const cluster = new VirtualCluster({ seed: 3, nodes: 2, copies: 2, shards: 8, targets: 12 });
   const run = async (): Promise<void> => {

@@ -63,7 +63,7 @@ export interface Follower {
   storedThrough: number | undefined;
   /**
    * Set if a join was proposed under that table version. With `isUnsure`, it may have been proposed before a
-   * restart.
+   * restart or a time without a quorum.
    */
   joining: { readonly version: number; readonly atMs: number; readonly isUnsure: boolean } | undefined;
   /**

@@ -273,6 +273,25 @@ test('a restarted owner waits for every replica until it has voided what it may 
   assert.deepEqual(owner.settled, ['1']);
 });
 
+test('without a quorum no write waits for a proposed replica, and afterwards the proposal is voided', () => {
+  const proposer = new Owner(['a']);
+  proposer.turn();
+  proposer.sync(0);
+  proposer.deliver();
+  assert.deepEqual(proposer.tick(), ['join']);
+  for (const owner of [proposer, new Owner(['a'], 1)]) {
+    owner.write();
+    owner.table({ inSync: ['a'] }, [], { isProvisional: true });
+    owner.write();
+    assert.deepEqual(owner.settled, ['no 1', '2']);
+    owner.table({ inSync: ['a'] });
+    owner.write();
+    assert.deepEqual([owner.tick(), owner.settled], [['leave'], ['no 1', '2']]);
+    owner.table({ inSync: ['a'], lastLeave: 4 });
+    assert.deepEqual(owner.settled, ['no 1', '2', '3']);
+  }
+});
+
 test('a follower that has caught up does not join with another disk, or with a pending handoff', () => {
   const proposals = (entry: Partial<ShardEntry>, cluster: object): string[] => {
     const owner = new Owner(['a']);

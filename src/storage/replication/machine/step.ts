@@ -107,7 +107,8 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
     for (const follower of state.followers?.values() ?? []) close(state, follower);
     state.followers = undefined;
   }
-  if (isOwner) updateFollowers(state, before, !state.hasOwned && inheritedEpoch === entry.epoch);
+  const isInherited = !state.hasOwned && inheritedEpoch === entry.epoch;
+  if (isOwner) updateFollowers(state, before, isInherited || !wasCommitted);
   for (const node of isOwner ? entry.inSync : [])
     check(
       state,
@@ -116,10 +117,12 @@ function onCluster(state: ReplicaState, { cluster, inheritedEpoch }: EventOf<'cl
     );
 }
 
-/** `isInherited`: joins may have been proposed before a restart. */
-function updateFollowers(state: ReplicaState, before: ShardEntry, isInherited: boolean): void {
+/** `isUnsure`: joins may have been proposed before a restart, or before the quorum was lost. */
+function updateFollowers(state: ReplicaState, before: ShardEntry, isUnsure: boolean): void {
   const { entry, cluster } = state;
-  const nodes = new Set([...entry.replicas, ...entry.inSync].filter((node) => node !== cluster.self));
+  // Only a commit ends the wait for a joining replica, so without a quorum only those in sync are followed.
+  const replicas = cluster.isProvisional === true ? [] : entry.replicas;
+  const nodes = new Set([...replicas, ...entry.inSync].filter((node) => node !== cluster.self));
   const followers = state.followers ?? new Map<string, Follower>();
   for (const [node, follower] of followers) {
     if (nodes.has(node)) continue;
@@ -135,8 +138,7 @@ function updateFollowers(state: ReplicaState, before: ShardEntry, isInherited: b
     followers.set(node, follower);
     if (known === undefined && isInSync(state, follower) && !isUnlisted(state))
       follower.storedThrough = state.now.sequence;
-    if (known === undefined && isInherited)
-      follower.joining = { version: cluster.table.version, atMs: 0, isUnsure: true };
+    if (isUnsure) follower.joining = { version: cluster.table.version, atMs: 0, isUnsure };
     if (isInSync(state, follower) || (entry.lastLeave ?? 0) > (follower.joining?.version ?? 0))
       follower.joining = undefined;
     if (!isInSync(state, follower) && follower.disk !== diskOf(state, node)) {
