@@ -159,7 +159,7 @@ test('a worker that has restarted gets its targets again, and learns which jobs 
   const world = new World((shard) => shard < 2);
   world.assigner.setGroups('j', [group('s', ...numbered(50))], false);
   await world.deliver();
-  assert.deepEqual(world.sync, { shards: [0, 1], completeJobs: [] });
+  assert.deepEqual(world.sync, { shards: [0, 1], completeJobs: new Set() });
   const before = world.addresses;
   world.held[1]?.clear();
   world.assigner.replayTo(world.inboxes[1] as TestInbox<WorkerMessage>);
@@ -167,7 +167,7 @@ test('a worker that has restarted gets its targets again, and learns which jobs 
   assert.deepEqual(world.addresses, before);
   world.assigner.setGroups('j', [], true);
   await world.deliver();
-  assert.deepEqual(world.sync?.completeJobs, ['j']);
+  assert.deepEqual(world.sync?.completeJobs, new Set(['j']));
 });
 
 test('target_limit counts the distinct targets of the whole cluster', async () => {

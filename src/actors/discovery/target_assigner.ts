@@ -192,7 +192,7 @@ export class TargetAssigner {
     const complete = [...this.#jobs.values()].filter(({ isComplete }) => isComplete);
     return {
       shards: this.#owned.flatMap((isOwned, shard) => (isOwned ? [shard] : [])),
-      completeJobs: complete.map(({ name }) => name),
+      completeJobs: new Set(complete.map(({ name }) => name)),
     };
   }
 

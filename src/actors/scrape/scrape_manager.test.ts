@@ -59,6 +59,7 @@ class World {
       const [wrote, close] = ['wrote', 'close'].map((call) => () => this.leases.push(`${call} ${id}`));
       return { wrote, close };
     },
+    isConfigPartial: true,
   } as unknown as Staleness;
   readonly use = { limitBytes: 1e9, share: 0 };
   readonly bodies = { size: 1e8, bodyBytesMax: 1e8 };
@@ -228,20 +229,20 @@ test('the list of targets counts as complete only for synced shards and jobs', a
   const world = await new World().begin();
   const { hasAllTargets } = world.staleness;
   assert.equal(hasAllTargets('j', 1), false);
-  world.manager.synced({ shards: [1], completeJobs: [] });
+  world.manager.synced({ shards: [1], completeJobs: new Set() });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('removed', 1)], [false, true]);
-  world.manager.synced({ shards: [1], completeJobs: ['j'] });
+  world.manager.synced({ shards: [1], completeJobs: new Set(['j']) });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('j', 2)], [true, false]);
   const settings = { configs: [config], isPartial: true, settleMs: 0, evaluationIntervalMs: 1 };
   await world.scheduler.runUntilSettled(world.manager.configure(settings));
   assert.equal(hasAllTargets('j', 1), false);
-  world.manager.synced({ shards: [1], completeJobs: ['j'] });
+  world.manager.synced({ shards: [1], completeJobs: new Set(['j']) });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('unread', 1)], [true, false]);
 });
 
 test('no job counts as removed before the first configuration', () => {
   const world = new World();
-  world.manager.synced({ shards: [1], completeJobs: [] });
+  world.manager.synced({ shards: [1], completeJobs: new Set() });
   assert.equal(world.staleness.hasAllTargets('j', 1), false);
 });
 
@@ -389,7 +390,7 @@ test('targets that there is no memory for are named in the status, and start whe
       .map(({ message }) => message);
   world.use.share = 0.95;
   await world.begin(...Array.from({ length: 100 }, (_, i) => `t:${i}`));
-  world.manager.synced({ shards: [0], completeJobs: ['j'] });
+  world.manager.synced({ shards: [0], completeJobs: new Set(['j']) });
   const skipped = world.manager
     .activeTargets()
     .filter(({ lastError }) => /^scrape skipped/.test(`${lastError}`));

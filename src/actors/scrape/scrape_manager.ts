@@ -152,13 +152,11 @@ export class ScrapeManager {
     registerMetadataMetrics(deps.registry, () => this.#metadataSizes());
     this.#seed = xxHash64([deps.clusterName]);
     this.#texts = new TextCache(deps.random.below(textSeedMax));
-    // A shard table, and with it a sync, can arrive before the first configuration.
-    deps.staleness.isConfigPartial = true;
     deps.staleness.hasAllTargets = (job, shard) =>
       !view.isSplitting &&
       !this.#jobs.get(job)?.assigned.refused.size &&
       this.#sync?.shards.includes(shard) === true &&
-      (this.#jobs.has(job) ? this.#sync.completeJobs.includes(job) : !deps.staleness.isConfigPartial);
+      (this.#jobs.has(job) ? this.#sync.completeJobs.has(job) : !deps.staleness.isConfigPartial);
   }
 
   /**

@@ -54,7 +54,7 @@ export interface TargetsUpdate {
 export interface TargetsSync {
   readonly shards: readonly number[];
   /** Those whose discovery has had a full result. The worker may have jobs that the sender does not know yet. */
-  readonly completeJobs: readonly string[];
+  readonly completeJobs: ReadonlySet<string>;
 }
 
 export interface ScrapeSettings {

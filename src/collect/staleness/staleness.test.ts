@@ -35,7 +35,7 @@ class World {
   hidden: string | undefined;
 
   /** Starts a node that takes the shard over. */
-  takeOver(hasAllTargets = true): Staleness {
+  takeOver(hasAllTargets = true, isConfigured = true): Staleness {
     const { clock } = this.scheduler;
     const owns = (): boolean => this.owner === node;
     const node: Staleness = new Staleness(
@@ -69,6 +69,7 @@ class World {
       },
     );
     node.hasAllTargets = () => hasAllTargets;
+    if (isConfigured) node.isConfigPartial = false;
     this.owner = node;
     node.review();
     return node;
@@ -281,6 +282,16 @@ test('a rule that is still configured is not ended while it runs nowhere, and a 
   node.review();
   await world.scheduler.runFor(1.5 * intervalMs);
   assert.deepEqual(world.markers, ['r@10000']);
+});
+
+test('no rule counts as removed before the first configuration', async () => {
+  const world = new World();
+  const group = groupOf(world, 'g', 0);
+  world.takeOver().setRules([group]);
+  await world.run(world.open(writerOf(group)), ['r'], {});
+  world.takeOver(true, false).setRules([]);
+  await world.scheduler.runFor(3 * intervalMs);
+  assert.deepEqual(world.markers, []);
 });
 
 test('after a move, a rule waits for the markers of the series that it no longer has', async () => {

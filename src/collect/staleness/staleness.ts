@@ -84,8 +84,8 @@ const renameWaitMs = 90_000;
 export class Staleness {
   /** Whether this worker has been given all targets of a job in a shard. */
   hasAllTargets: (job: string, shard: number) => boolean = () => false;
-  /** The configuration may lack jobs and rules that still exist. */
-  isConfigPartial = false;
+  /** The configuration may lack jobs and rules that still exist, or has not arrived yet. */
+  isConfigPartial = true;
   /** Called for a listed target that has disappeared while it was not running in this worker. */
   onVanished: (writer: TargetWriter) => void = () => undefined;
   /** Called with the steps that a rule missed in the outage during which it was removed. */
