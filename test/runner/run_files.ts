@@ -57,11 +57,12 @@ async function runAll(files: readonly string[]): Promise<FileResult[]> {
       for (let batch = queue.shift(); batch !== undefined; batch = queue.shift())
         await runBatch(batch, { fileDeadlineMs, isBackground, onResult });
     });
-  const alone = files.filter((file) => startsProcesses(file) && !isExclusive(file)).map((file) => [file]);
-  const shared = batchesOf(files.filter((file) => !startsProcesses(file)));
+  const last = files.filter(isExclusive).map((file) => [file]);
+  const others = files.filter((file) => !isExclusive(file));
+  const alone = others.filter(startsProcesses).map((file) => [file]);
+  const shared = batchesOf(others.filter((file) => !startsProcesses(file)));
   await Promise.all([...lanes(clusters, alone, false), ...lanes(cores + 1, shared, alone.length > 0)]);
-  for (const file of files.filter(isExclusive))
-    await runBatch([file], { fileDeadlineMs, isBackground: false, onResult });
+  await Promise.all(lanes(1, last, false));
   return results;
 }
 

@@ -6,13 +6,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePortRange } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { currentProgram } from '../../harness/node.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
-
-const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
 
 /** Every alert pages at once. */
 async function startCluster(context: TestContext, nodes: number, flags: string[] = []) {
@@ -40,7 +38,7 @@ receivers: [{name: all, webhook_configs: [{url: "http://${address}"}]}]`,
 }
 
 function startDrill(context: TestContext, ...words: string[]) {
-  const child = spawn(process.execPath, [program, 'cluster', 'drill', '--json', ...words]);
+  const child = spawn(process.execPath, [currentProgram, 'cluster', 'drill', '--json', ...words]);
   context.after(() => child.kill('SIGKILL'));
   const [result, exit] = [text(child.stdout), once(child, 'exit')];
   let progress = '';
@@ -97,7 +95,12 @@ test('a drill pages when asked, and reports the wiped disk of the only replica',
 
 test('local --drill injects its faults and measures scrapes', async () => {
   const words = ['local', '--nodes=1', `--base-port=${await freePortRange()}`, '--drill=restart'];
-  const { stdout } = await promisify(execFile)(process.execPath, [program, ...words, '--', '--workers=1']);
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    currentProgram,
+    ...words,
+    '--',
+    '--workers=1',
+  ]);
   assert.match(stdout, /> Restarting the leader.*> All nodes are in sync.*\nPASSED\.\n$/s);
   assert.match(stdout, /Longest scrape gap +[\d.]+ s at an interval of 1\.0 s/);
 });
