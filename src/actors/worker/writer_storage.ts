@@ -84,11 +84,13 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
 }
 
 export function markerAccess({
+  view,
   router,
   replicasFor,
   engine,
-}: StalenessParts): Pick<MarkerDeps, 'read' | 'append'> {
+}: StalenessParts): Pick<MarkerDeps, 'lastDeletion' | 'read' | 'append'> {
   return {
+    lastDeletion: () => view.deletions.last,
     read: ({ isNewestOnly, ...request }, signal) =>
       selectSeries(
         replicasFor(readDeadlineMs),
@@ -100,8 +102,11 @@ export function markerAccess({
         { timeoutMs: readDeadlineMs },
         engine.budgetFor(signal, { memoryMax: 0, isEssential: true }),
       ),
-    append: async (markers) => {
-      const { unavailable, unavailableReason = '' } = await router.ingest(markers);
+    append: async (markers, lastDeletion) => {
+      const { unavailable, unavailableReason = '' } = await router.ingest(markers, {
+        kind: 'markers',
+        lastDeletion,
+      });
       if (unavailable > 0) throw new CodedError('unavailable', unavailableReason);
     },
   };

@@ -117,13 +117,6 @@ export async function replacedSeries(search: Search, successor: Successor): Prom
       if (isExposed?.(series.labels) === false) mark(markers, series, completedMs);
     } else if (runs.has(timeMs)) mark(markers, series, Math.min(runs.after(timeMs), completedMs));
   });
-  // The deletion may also have come between the two reads.
-  if (
-    isScraped &&
-    markers.sampleCount > 0 &&
-    !(await scrapeTimes(writer, search)).includes(times?.at(-1) ?? 0)
-  )
-    return undefined;
   return markers.finish();
 }
 

@@ -9,12 +9,14 @@ export interface MarkerDeps {
   readonly log: Logger;
   /** Older series are not returned by queries anyway. */
   readonly lookbackMs: number;
+  /** The number of the last known deletion. Reads may show a later one in only some shards. */
+  readonly lastDeletion: () => number;
   readonly read: (
     request: SeriesRequest,
     signal: AbortSignal,
   ) => Promise<{ readonly series: readonly SeriesColumns[]; readonly isIncomplete: boolean }>;
-  /** Rejects if a shard is unavailable. Markers that a newer sample has overtaken are dropped silently. */
-  readonly append: (markers: WriteBatch) => Promise<void>;
+  /** Rejects if a shard is unavailable. Markers that a newer sample or a later deletion has overtaken are dropped silently. */
+  readonly append: (markers: WriteBatch, lastDeletion: number) => Promise<void>;
 }
 
 type Find = (search: Search) => Promise<WriteBatch | undefined>;
@@ -88,6 +90,7 @@ export class MarkerJobs {
     try {
       signal.throwIfAborted();
       const isRuleResult = this.#isRuleResult;
+      const lastDeletion = this.#deps.lastDeletion();
       const markers = await find({
         writer,
         nowMs: clock.nowMs(),
@@ -99,7 +102,7 @@ export class MarkerJobs {
       });
       if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) {
         if (!isComplete) return 'withheld';
-        await append(markers);
+        await append(markers, lastDeletion);
       }
     } finally {
       ticket.leave();

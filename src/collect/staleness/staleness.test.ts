@@ -31,6 +31,7 @@ class World {
   owner: Staleness | undefined;
   isAvailable = true;
   reads = 0;
+  markedUnder: number | undefined;
   /** Samples of this metric after the start are on a node that cannot be reached. */
   hidden: string | undefined;
 
@@ -65,7 +66,12 @@ class World {
           );
           return { series, isIncomplete: this.hidden !== undefined };
         },
-        append: async (batch) => this.#append(batch),
+        // A deletion overtakes every read.
+        lastDeletion: () => this.reads,
+        append: async (batch, lastDeletion) => {
+          this.markedUnder = lastDeletion;
+          this.#append(batch);
+        },
       },
     );
     node.hasAllTargets = () => hasAllTargets;
@@ -189,6 +195,15 @@ test('markers wait for a complete read, since the missing part may have newer sa
   world.hidden = undefined;
   await world.scheduler.runFor(3_000);
   assert.deepEqual(world.markers, ['ended@4000']);
+});
+
+test('markers carry the deletion number from before their reads, so that a later deletion removes them', async () => {
+  const { world } = await scrapedOnce(['live', 'ended']);
+  world.takeOver();
+  const before = world.reads;
+  await world.scrape(world.open(target), ['live']);
+  assert.deepEqual([world.markers.length, world.markedUnder], [1, before]);
+  assert.ok(world.reads > before);
 });
 
 test('a successor marks only what its first scrape lacks, on the same node or another', async () => {

@@ -16,6 +16,7 @@ import { DeterministicScheduler, TestInbox } from '../../lib/runtime/testing/ind
 import {
   assertFence,
   ClusterView,
+  dropsDeleted,
   type HostedShards,
   type ShardMessage,
   type Write,
@@ -439,6 +440,15 @@ test('the owner on another node gets the kind, epoch and deletion number of each
     const write = await received.append((await world.routes())[0] as Route, { lastDeletion: 9 });
     assert.deepEqual(write, { epoch: undefined, lastDeletion: 9, ...origin });
   }
+});
+
+test('the owner on another node applies later deletions to the first attempt of staleness markers', async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  void world.router.write(0, batchOf('i'), { kind: 'markers', lastDeletion: 7 });
+  const append = async (write: Write) => [dropsDeleted(write), write.fence.lastDeletion];
+  const received = new ReceivedWrites(world.view, { own: { append } } as never, world.scheduler.clock);
+  assert.deepEqual(await received.append((await world.routes())[0] as Route, { lastDeletion: 9 }), [true, 7]);
 });
 
 test('after a stop, a failed attempt is not retried', async () => {

@@ -46,7 +46,9 @@ export function kindOf(header: ShardBatch, { flags = 0 }: ReceivedBatch): WriteK
   if (flags & sendersFlag) return flags & lateFlag ? 'held' : 'redundantClient';
   if (header.isAcknowledged) return 'client';
   if (flags & ruleResultFlag) return 'rule';
-  return header.lastDeletion === undefined ? 'internal' : 'generated';
+  if (header.lastDeletion === undefined) return 'internal';
+  // Repeated markers are treated like any other repeated samples.
+  return flags & repeatedFlag ? 'generated' : 'markers';
 }
 
 interface OutgoingStream {

@@ -3,7 +3,7 @@
 /** `lastDeletion` is the last one that was known when the samples were produced or read. `epoch` is their sample epoch. */
 export type WriteOrigin =
   | { readonly kind: 'client' | 'redundantClient' | 'internal' | 'notes' }
-  | { readonly kind: 'scrape' | 'generated' | 'rule' | 'held'; readonly lastDeletion: number }
+  | { readonly kind: 'scrape' | 'generated' | 'rule' | 'held' | 'markers'; readonly lastDeletion: number }
   | { readonly kind: 'lateScrape' | 'merge'; readonly lastDeletion: number; readonly epoch: number };
 
 export type WriteKind = WriteOrigin['kind'];
@@ -37,7 +37,9 @@ export const writeKinds: Readonly<Record<WriteKind, WriteRules>> = {
   lateScrape: { ifDeleted: 'drop', isMerged: true },
   /** Data of another replica. An owner has accepted it before, so no limit on new series applies. */
   merge: { ifDeleted: 'drop', isMerged: true },
-  /** Pushed groups and staleness markers. */
+  /** For series that a read has shown to have ended. A later deletion may have made it seem so. */
+  markers: { ifDeleted: 'drop' },
+  /** Pushed groups. */
   internal: { ifDeleted: 'keep' },
   notes: { ifDeleted: 'keep', mayWait: true },
 };
