@@ -37,6 +37,11 @@ test('a new leader takes over the balancing that its predecessor had to put off'
     assert.equal(simulate(drawOptions(seed)).violation, undefined, `seed ${seed}`);
 });
 
+test('nodes that join during an election also relieve a node that was down at the time', () => {
+  for (const seed of [1002, 1160, 1911])
+    assert.equal(simulate(drawOptions(seed)).violation, undefined, `seed ${seed}`);
+});
+
 test('a seed replays exactly', () => {
   const [first, second] = [simulate(drawOptions(7)), simulate(drawOptions(7))];
   assert.deepEqual(second, first);

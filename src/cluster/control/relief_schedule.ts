@@ -102,7 +102,7 @@ export class ReliefSchedule {
     }
     const hosts = new Set(table.shards.flatMap(({ replicas }) => replicas));
     const involved = members.filter(({ id, standing }) => hosts.has(id) || standing === 'present');
-    this.#watchMembers(involved, inputs);
+    this.#watchMembers(involved, hosts, inputs);
     if (reports.size > 0 && tick >= (this.#firstReviews[0] ?? Infinity)) {
       this.#firstReviews.shift();
       this.#due.add('all');
@@ -129,7 +129,11 @@ export class ReliefSchedule {
     return { donors: crowded, receivers };
   }
 
-  #watchMembers(involved: readonly RingMember[], { table, copies }: ReliefInputs): void {
+  #watchMembers(
+    involved: readonly RingMember[],
+    hosts: ReadonlySet<string>,
+    { table, copies }: ReliefInputs,
+  ): void {
     const before = this.#members;
     const now = new Map(
       involved.map(({ id, zone, standing }) => [
@@ -141,7 +145,9 @@ export class ReliefSchedule {
     const hasChanged = [...(before ?? [])].some(([id, facts]) => now.get(id) !== facts);
     if (hasChanged || table.shards.some((entry) => hasAdopted(entry, copies))) this.#due.add('all');
     const earlier = this.pending.joiners;
-    this.#joiners = [...now.keys()].filter((id) => before?.has(id) === false || earlier.includes(id));
+    // A node may have joined during the election. The new leader recognizes it by its lack of replicas.
+    const known = before ?? hosts;
+    this.#joiners = [...now.keys()].filter((id) => !known.has(id) || earlier.includes(id));
     if (this.#joiners.length > 0) this.#due.add('join');
   }
 
