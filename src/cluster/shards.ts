@@ -131,13 +131,17 @@ export class Shards {
   /** Commits pending handoffs for this node, whose own samples begin at `fromMs`. Rejects with CodedError. */
   async reportData(found: Omit<NodeShards, 'nodeId'>, fromMs: number): Promise<void> {
     const [{ nodeId }, { members, raft }] = [this.#options, this.#cluster];
-    // The report takes this node out of sync. An owner with an empty disk would then record a loss, as the only replica.
+    // The report takes this node out of sync, and others may leave at the same moment. A node that is down or has an
+    // empty disk must leave first: as the last in sync, it would record its new disk as a loss of the whole shard.
     const entries = this.table()?.shards ?? [];
-    const emptied = found.shards
-      .flatMap((shard) => (entries[shard]?.inSync.includes(nodeId) ? entries[shard].owner : []))
-      .find((id) => members.get(id)?.meta.lacksState === true);
-    if (emptied !== undefined)
-      throw new CodedError('unavailable', `${emptied} has yet to report its new disk`);
+    const inSyncSets = found.shards.map((shard) => entries[shard]?.inSync ?? []);
+    for (const id of new Set(inSyncSets.filter((inSync) => inSync.includes(nodeId)).flat())) {
+      const member = members.get(id);
+      if (member === undefined || !isLiving(member.state))
+        throw new CodedError('unavailable', `${id} is down, but still counts as in sync`);
+      if (member.meta.lacksState === true)
+        throw new CodedError('unavailable', `${id} has yet to report its new disk`);
+    }
     await raft.propose({
       kind: 'holderFound',
       nodeId,

@@ -78,6 +78,10 @@ test('samples that an owner without a quorum replicated are found after that own
   for (const seed of [2, 19]) await passed({ ...ofThree(seed, 3, 'loseAlone'), flags });
 });
 
+test('two replicas that leave the in-sync set at once do not leave a dead one as the last', async () => {
+  await passed({ ...drawHistory(164), rounds: [['loseDisk', 'kill']] });
+});
+
 test('a task draws the same numbers, whatever is drawn elsewhere while it waits', async () => {
   const drawn = (others: number): Promise<number> => {
     const world = new World(1);
