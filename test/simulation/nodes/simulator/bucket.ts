@@ -9,6 +9,8 @@ export const bucketFlags = {
   'storage.bucket.delete-delay': '15s',
 } as const;
 
+const hangMs = 30_000;
+
 export class VirtualBucket {
   /** A node takes the map at its start. */
   objects: Map<string, Uint8Array>;
@@ -21,6 +23,8 @@ export class VirtualBucket {
   undeletable: RegExp | undefined;
   /** Called when a request has taken effect, before its response. */
   onRequest: ((nodeId: string, operation: string, key: string) => void) | undefined;
+  /** Called for a request that hangs. It goes on hanging after the bucket has recovered. */
+  onHang: ((durationMs: number) => void) | undefined;
   readonly #world: World;
 
   constructor(world: World, objects: Map<string, Uint8Array> = new Map()) {
@@ -43,9 +47,10 @@ export class VirtualBucket {
       const isLost = this.#fails() || key === this.forbiddenKey;
       const result = isLost ? undefined : run();
       if (!isLost) this.onRequest?.(nodeId, operation, key);
+      if (this.state === 'hung') this.onHang?.(hangMs);
       await delay(
         process,
-        this.state === 'hung' ? 30_000 : this.addedDelayMs + this.#world.stream('bucket').between(1, 30),
+        this.state === 'hung' ? hangMs : this.addedDelayMs + this.#world.stream('bucket').between(1, 30),
       );
       if (isLost || this.#fails()) throw new Error('HTTP 503');
       return result as T;

@@ -12,6 +12,7 @@ export function useBucket(clients: Clients): void {
       cluster.fault(`${nodeId} reported a copy of the cluster, but there is none`);
     clients.count(`bucket ${operation}s`);
   };
+  bucket.onHang = (durationMs) => void cluster.causes.during('bucket', cluster.pause(durationMs));
   // Blocks move once they are compacted, which would otherwise happen once a minute.
   clients.repeat(
     'compactions',
