@@ -249,35 +249,42 @@ test('without a quorum, the stand-in takes the alerts of its partition, unless n
   assert.equal(await world.shown(b), 1, 'the stand-in hands its alerts to the leader');
 });
 
-test('the next leader learns what was sent without a quorum, and does not send it again', async (context) => {
-  let pages = 0;
-  const receiver = createServer((request, response) => {
-    pages++;
-    request.resume().on('end', () => response.end());
+for (const [who, next] of [
+  ['the next leader', 'a'],
+  ['a stand-in that is elected', 'b'],
+] as const)
+  test(`${who} learns what was sent without a quorum, and does not send it again`, async (context) => {
+    let pages = 0;
+    const receiver = createServer((request, response) => {
+      pages++;
+      // Raft names the leader before it reports the change.
+      if (next === 'b') world.leader = next;
+      request.resume().on('end', () => response.end());
+    });
+    await once(receiver.listen(0, '127.0.0.1'), 'listening');
+    context.after(() => receiver.close());
+    const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+    const paging = { ...config, receivers: [receiverConfig('r', [webhookConfig({ url })])] };
+    const world = new World();
+    const [a, b] = [world.node('a'), world.node('b')];
+    for (const service of [a, b]) service.configure(paging);
+    /** Advances virtual time, yielding to the event loop so that the real receiver can respond. */
+    const pass = async (minutes: number): Promise<void> => {
+      for (let second = 0; second < minutes * 60; second++) {
+        await world.scheduler.runFor(1_000);
+        await new Promise(setImmediate);
+      }
+    };
+    world.split('b');
+    await world.post(a);
+    while (pages === 0) await pass(1);
+    await pass(1);
+    world.elect(next);
+    await world.post(b);
+    await pass(4);
+    assert.equal(pages, 1);
+    for (const service of [a, b]) service.configure(undefined);
   });
-  await once(receiver.listen(0, '127.0.0.1'), 'listening');
-  context.after(() => receiver.close());
-  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
-  const paging = { ...config, receivers: [receiverConfig('r', [webhookConfig({ url })])] };
-  const world = new World();
-  const [a, b] = [world.node('a'), world.node('b')];
-  for (const service of [a, b]) service.configure(paging);
-  /** Advances virtual time, yielding to the event loop so that the real receiver can respond. */
-  const pass = async (minutes: number): Promise<void> => {
-    for (let second = 0; second < minutes * 60; second++) {
-      await world.scheduler.runFor(1_000);
-      await new Promise(setImmediate);
-    }
-  };
-  world.split('b');
-  await world.post(a);
-  while (pages === 0) await pass(1);
-  world.elect('a');
-  await world.post(b);
-  await pass(4);
-  assert.equal(pages, 1);
-  for (const service of [a, b]) service.configure(undefined);
-});
 
 test('retries continue across a reload, which is not counted as a failure', async (context) => {
   const statuses: number[] = [];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
 import { silentLogger } from '../../lib/base/index.ts';
-import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { Labels, Matcher, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import {
   dayMs,
@@ -12,6 +12,7 @@ import {
   sampledSeries,
 } from '../../storage/tsdb/testing/history_store.ts';
 import { encodePartialRequest, encodeSelect, openResponse } from '../distributed/index.ts';
+import { withAssumedRules } from '../distributed/payload.ts';
 import { Engine, type Storage } from '../promql/index.ts';
 import { Executions } from './executions.ts';
 import { viewOf } from './testing/view_of.ts';
@@ -34,6 +35,37 @@ test('a read that reaches its deadline times the query out, instead of leaving a
     errorType: 'timeout',
     message: 'query timed out in expression evaluation',
   });
+});
+
+test('a node that is one table behind waits for it before it checks the placement of series', async (t) => {
+  const { store, directory } = await HistoryStore.open(originMs);
+  t.after(() => directory.close());
+  const builder = new WriteBatchBuilder();
+  builder.add(Labels.fromRecord({ __name__: 'm', job: 'checked' }), originMs, 1);
+  await store.append(builder.finish(), { epoch: 1, nowMs: originMs });
+  const clock = new VirtualClock();
+  const engine = new Engine({ limits: { samplesMax: 10, timeoutMs: 300, lookbackMs: 10 }, clock });
+  const matchers = [new Matcher('=', 'job', 'checked')];
+  const select = encodeSelect(
+    { tableVersion: 2, deadlineMs: 300 },
+    { matchers, fromMs: 0, toMs: originMs },
+    0,
+  );
+  const payload = withAssumedRules(select, [{ job: 'checked', labels: [] }]);
+  const read = async (nextVersion: number) => {
+    const table = { version: 1, shards: [{}] };
+    const until = async (isMet: () => boolean) => {
+      table.version = nextVersion;
+      return isMet();
+    };
+    const view = { table, until, hasQuorum: true, isAt: () => true, checkFresh: () => {} } as never;
+    const open = () => viewOf([store], clock);
+    const executions = new Executions({ engine, clock, log: silentLogger, open, view });
+    const request = { kind: 'select', shards: [0], splits: 1, payload, deadlineMs: 300 };
+    return Buffer.from(openResponse(await executions.run(request, t.signal)).payload).toString();
+  };
+  assert.match(await read(2).catch(String), /checked/);
+  await assert.rejects(read(1), /table/);
 });
 
 test('a fragment is not evaluated where neither the head nor a block in its reach has a series for it', async (t) => {

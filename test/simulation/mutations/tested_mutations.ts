@@ -206,12 +206,12 @@ export const testedMutations: readonly Mutation[] = [
     'const isBehind = ',
     'const isBehind = false && ',
   ]),
-  ...noticedBy('regression', 'test/simulation/nodes/scenarios/storage/split_history.test.ts', [
+  ...noticedBy('regression', 'src/query/serving/executions.test.ts', [
     'a node that is one table behind fails a query',
     'query/serving/executions',
     'mayAwaitTable = true',
     'mayAwaitTable = false',
-    'forgotten split',
+    'one table behind',
   ]),
   ...noticedBy(
     'regression',
@@ -242,12 +242,19 @@ export const testedMutations: readonly Mutation[] = [
       'no copy',
     ],
   ),
-  ...noticedBy('regression', 'test/simulation/nodes/scenarios/alerts/alerting.test.ts', [
+  ...noticedBy('regression', 'src/actors/alerts/alert_service.test.ts', [
     'a stand-in hands off to itself',
     'actors/alerts/alert_service',
     "this.#term?.role !== 'standIn'",
     'true',
-    'last of three.*cutPower',
+    'stand-in that is elected',
+  ]),
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/random/history.test.ts', [
+    'a dead replica is left as the last in sync',
+    'cluster/shards',
+    'member === undefined || !isLiving(member.state)',
+    'member === undefined',
+    'in-sync set at once',
   ]),
   ...noticedBy(
     'regression',
