@@ -134,6 +134,8 @@ describe('the web UI of a secured node', { skip: withoutBrowser }, () => {
     await page.getByRole('link', { name: 'Cluster' }).click();
     await see('1 MiB of about 4 MiB, 32 KiB/s, 1m30s left');
     await page.getByRole('button', { name: 'Drain' }).click();
+    await see('no node would be left');
+    assert.match(errors.shift() ?? '', /status of 400.*cluster\/capacity/);
     await page.getByRole('dialog').getByRole('button', { name: 'Drain' }).click();
     await see('The request failed');
     assert.match(errors.shift() ?? '', /status of 400/);
