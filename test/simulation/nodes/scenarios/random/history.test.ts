@@ -6,7 +6,8 @@ import { World } from '../../simulator/world.ts';
 import { drawHistory, type HistoryOptions, type HistoryResult, runHistory } from './history.ts';
 import { shrink } from './shrink.ts';
 
-const seeds = 12;
+/** The job `seeds` of .ci/full runs 200. */
+const seeds = 4;
 /** What the clients must have done with all features. */
 const exercised = [
   'backups',
