@@ -382,19 +382,23 @@ test('what is discovered of a target is shown anew without a new start', async (
   assert.equal(world.world.system.paths.length, 1);
 });
 
-test('a target that waits for memory may have any job if a labelmap can copy one of its labels there', async () => {
-  const rule = { action: 'labelmap', sourceLabels: [], separator: ';', modulus: 0, targetLabel: '' } as const;
-  for (const [label, replacement, jobs] of [
-    ['__meta_label_job', '$1', undefined],
-    ['__meta_label_app', 'job', undefined],
-    ['__meta_label_app', '$1', ['j']],
+test('a target that waits for memory may have any job if a relabeling rule can write that label', async () => {
+  const rule = { sourceLabels: [], separator: ';', modulus: 0, regex: '__meta_label_(.+)' };
+  for (const [label, stage, action, name, jobs] of [
+    ['__meta_label_job', 'relabelConfigs', 'labelmap', '$1', undefined],
+    ['__meta_label_job', 'relabelConfigs', 'labelmap', 'pod_$1', ['j']],
+    ['__meta_label_app', 'relabelConfigs', 'labelmap', 'job', undefined],
+    ['__meta_label_app', 'relabelConfigs', 'labelmap', '$1', ['j']],
+    ['__meta_label_app', 'relabelConfigs', 'replace', '$1', undefined],
+    ['__meta_label_app', 'relabelConfigs', 'replace', 'tag_$1', ['j']],
+    ['__meta_label_app', 'metricRelabelConfigs', 'labelmap', '$1', undefined],
   ] as const) {
     const world = new World();
     world.use.share = 0.95;
     world.own('a');
     await world.configure({
       ...config,
-      relabelConfigs: [{ ...rule, regex: '__meta_label_(.+)', replacement }],
+      [stage]: [{ ...rule, action, replacement: name, targetLabel: action === 'replace' ? name : '' }],
     });
     world.assign(Array.from({ length: 100 }, (_, i) => ({ __address__: `t:${i}`, [label]: 'shop' })));
     assert.deepEqual(

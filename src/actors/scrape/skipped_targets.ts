@@ -1,7 +1,9 @@
 /** Tells the rules which targets lack samples through no fault of their own, so that their alerts do not resolve. */
+
 import type { SkippedTargets } from '../../alerts/rules/index.ts';
 import { jobsOf, type TargetWriter } from '../../collect/staleness/index.ts';
 import { type WorkerCall, workerCall } from '../../lib/calls/index.ts';
+import type { RelabelConfig } from '../../lib/config/index.ts';
 import { fromFlat } from '../../lib/model/index.ts';
 import type { AssignedTargets } from './assigned_targets.ts';
 import type { TargetStatus } from './target_actor.ts';
@@ -68,12 +70,17 @@ function unstarted(assigned: AssignedTargets, nowMs: number): SkippedTargets[] {
 /** Whether the series of the waiting targets may have a `job` other than the name of their scrape config. */
 function maySetJob({ refused, pool }: AssignedTargets): boolean {
   const { honorLabels, relabelConfigs, metricRelabelConfigs } = pool.config;
-  const rules = [...relabelConfigs, ...metricRelabelConfigs];
-  const written = rules.map((rule) => (rule.action === 'labelmap' ? rule.replacement : rule.targetLabel));
-  if (honorLabels || written.includes('job')) return true;
+  if (honorLabels || metricRelabelConfigs.some(mayWriteJob)) return true;
+  const writing = relabelConfigs.filter(mayWriteJob);
+  if (writing.some(({ action, replacement }) => action !== 'labelmap' || replacement === 'job')) return true;
   // Most Kubernetes jobs have a labelmap, and an unknown job delays the alerts of all jobs. It therefore counts only
   // together with a label such as `__meta_kubernetes_pod_label_job`.
-  const hasLabelMap = rules.some(({ action }) => action === 'labelmap');
-  const givesJob = (text: string): boolean => text === 'job' || (hasLabelMap && text.endsWith('_job'));
+  const givesJob = (text: string): boolean => text === 'job' || (writing.length > 0 && text.endsWith('_job'));
   return [...refused.values()].some(({ labels }) => labels.some(givesJob));
+}
+
+/** The name that a rule writes may refer to groups of its regex, which can have any text. */
+function mayWriteJob({ action, replacement, targetLabel }: RelabelConfig): boolean {
+  const literals = (action === 'labelmap' ? replacement : targetLabel).split(/\$\w+|\$\{\w+\}/);
+  return literals.length === 1 ? literals[0] === 'job' : literals.every((text) => 'job'.includes(text));
 }
