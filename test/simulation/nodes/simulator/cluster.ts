@@ -309,8 +309,11 @@ export class VirtualCluster {
         this.targets.noteNewOwner(shard, table.shards.length);
     if (table.shards.some(({ owner }, shard) => this.table.shards[shard]?.inSync.includes(owner) === false))
       this.#forkedUntilMs = Number.POSITIVE_INFINITY;
+    // A worker reports its damage only after the control thread has caught up.
+    const owesReport = ({ owesLossReport, disk }: VirtualNode, shard: number): boolean =>
+      owesLossReport || disk.losses.some((loss) => loss.shard === shard && loss.state === 'detected');
     for (const [shard, { inSync }] of table.shards.entries())
-      if (this.nodes.some((node) => node.owesLossReport && inSync.join() === node.id))
+      if (this.nodes.some((node) => inSync.join() === node.id && owesReport(node, shard)))
         this.inDoubt.add(shard % this.shape.shards);
     const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>
       replicas.some(

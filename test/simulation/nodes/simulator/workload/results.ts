@@ -186,6 +186,12 @@ export function checkStored(
 export async function checkReplicas(clients: Clients): Promise<void> {
   const { cluster, world } = clients;
   const read = clients.beginRead();
+  // A restarted replica serves no query before it is verified, although the table lists it as in sync.
+  await cluster.until('every replica is verified', () =>
+    cluster.withData.every(
+      (node) => node.cluster?.verification.replicas.unverifiedIn(cluster.table).length === 0,
+    ),
+  );
   await cluster.whole();
   const { shards } = cluster.table;
   for (let replica = 0; replica < cluster.shape.copies; replica++) {
