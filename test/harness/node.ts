@@ -86,12 +86,12 @@ export class TestNode extends Server {
     return (await this.view()).problems?.some((problem) => problem.code === code) === true;
   }
 
-  /** Waits until `count` live members own shards and vote, and every shard has two replicas in sync. */
+  /** Waits until `count` live members own shards, up to five of them vote, and every shard has two replicas in sync. */
   replicated(count: number): Promise<void> {
     return this.waitFor(`${count} members are in sync`, async () => {
       const { members, shards, movements, controlGroup } = await this.view();
       const owners = members.filter((member) => member.state === 'alive' && member.shards > 0);
-      const haveVotes = count < 3 || controlGroup?.voters.length === count;
+      const haveVotes = count < 3 || controlGroup?.voters.length === Math.min(count, 5);
       const areInSync = movements.length === 0 && shards.every(({ inSync }) => inSync.length === 2);
       return owners.length === count && haveVotes && areInSync;
     });
