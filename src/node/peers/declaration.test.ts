@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import { type ClusterHooks, emptyTable } from '../../cluster/index.ts';
+import { ControlState } from '../../cluster/control/control_state.ts';
+import { type ClusterHooks, changeGaps, emptyTable } from '../../cluster/index.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
 import { isCall } from '../../lib/calls/testing/index.ts';
@@ -19,7 +20,9 @@ test('workers are asked with the current shard table until they have declared al
   let isCaughtUp = false;
   let version = 7;
   const unlisted = { times: 0 };
-  const pendingGaps = { list: [{ cause: 'deleted_late', fromMs: 0, toMs: 1 } as const] };
+  const state = new ControlState();
+  const gapUntil = (toMs: number) => ({ cause: 'deleted_late', fromMs: 0, toMs }) as const;
+  const pendingGaps = { list: [gapUntil(1)] };
   const stop = keepDeclared({
     workers,
     clock: scheduler.clock,
@@ -43,7 +46,10 @@ test('workers are asked with the current shard table until they have declared al
         },
       },
       unlisted,
-      raft: { catchUp: () => Promise.resolve(isCaughtUp) },
+      raft: {
+        catchUp: () => Promise.resolve(isCaughtUp),
+        keyed: () => ({ get: () => undefined, entries: () => state.entries('feature') }),
+      },
     }),
   });
   const asked = () => {
@@ -62,17 +68,22 @@ test('workers are asked with the current shard table until they have declared al
   first?.replyTo.fail(new CodedError('shard_unavailable', 'table 12 is not heard of yet'));
   await scheduler.runFor(2_000);
   asked()?.replyTo.ok(undefined);
-  await scheduler.runFor(2_000);
+  await scheduler.runFor(7_000);
   assert.equal(mustDeclare, true, 'a loss is not committed yet');
   pendingGaps.list = [];
   asked()?.replyTo.ok(undefined);
   unlisted.times++;
   await scheduler.runFor(2_000);
   assert.equal(mustDeclare, true, 'a recovery has come in between');
+  pendingGaps.list = [gapUntil(2)];
   asked()?.replyTo.ok(undefined);
+  await scheduler.runFor(500);
+  state.apply(changeGaps([], () => pendingGaps.list) ?? assert.fail());
+  pendingGaps.list = [gapUntil(3)];
+  await scheduler.runFor(500);
   assert.equal(mustDeclare, true, 'others may not have heard of the table yet');
   await scheduler.runFor(2_000);
-  assert.equal(mustDeclare, false);
+  assert.equal(mustDeclare, false, 'the gap of a later deletion is not awaited');
   stop();
   assert.equal(scheduler.clock.pending, 0);
 });

@@ -4,13 +4,14 @@
  * handoff for every shard.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
-import type { ClusterParts } from '../../cluster/index.ts';
-import { type Clock, CodedError, delay, errorText, type Logger, pause } from '../../lib/base/index.ts';
-import { isLoss } from '../../lib/model/index.ts';
+import { type ClusterParts, gapsIn } from '../../cluster/index.ts';
+import { type Clock, CodedError, delay, errorText, type Logger, pause, retry } from '../../lib/base/index.ts';
+import { isLoss, withGap } from '../../lib/model/index.ts';
 import { declareCall } from '../../storage/replication/index.ts';
 
 const catchUpMs = 5_000;
 const retryMs = 2_000;
+const gapWait = { pauseMs: 100, attemptsMax: 50 };
 /**
  * Without this pause, peers could learn that all data is declared before they receive the table that records
  * it.
@@ -62,14 +63,20 @@ export function keepDeclared(parts: Parts): () => void {
 }
 
 /** Resolves when the table lists all data of this node. */
-export async function declareOnce({ cluster, workers }: Parts): Promise<void> {
+export async function declareOnce({ cluster, workers, clock }: Parts): Promise<void> {
   // Shards that this node owned before the partition may have another owner by now.
   if (!(await cluster.raft.catchUp(catchUpMs)))
     throw new CodedError('unavailable', 'the shard table may be out of date');
   const version = cluster.shards.table()?.version ?? 0;
   const timesShared = cluster.unlisted.times;
   await workers.all(declareCall, { version, timesShared });
-  // Queries must read this node for as long as only its replicas warn.
-  if (cluster.pendingGaps.list.some(isLoss))
-    throw new CodedError('unavailable', 'a gap is not committed yet');
+  // Queries must read this node for as long as only its replicas warn. Gaps of later deletions are not awaited: each
+  // deletion leaves one until the data is declared, so a stream of deletions would put that off without end.
+  const losses = cluster.pendingGaps.list.filter(isLoss);
+  await retry(clock, gapWait, async () => {
+    if (!cluster.pendingGaps.list.some(isLoss)) return;
+    const committed = gapsIn(cluster.raft.keyed('feature').entries());
+    if (losses.reduce(withGap, committed) !== committed)
+      throw new CodedError('unavailable', 'a gap is not committed yet');
+  });
 }
