@@ -45,7 +45,7 @@ test('a node that is one table behind waits for it before it checks the placemen
   await store.append(builder.finish(), { epoch: 1, nowMs: originMs });
   const clock = new VirtualClock();
   const engine = new Engine({ limits: { samplesMax: 10, timeoutMs: 300, lookbackMs: 10 }, clock });
-  const matchers = [new Matcher('=', 'job', 'checked')];
+  const matchers = [Matcher.oneOf('job', new Set(['checked']))];
   const select = encodeSelect(
     { tableVersion: 2, deadlineMs: 300 },
     { matchers, fromMs: 0, toMs: originMs },
