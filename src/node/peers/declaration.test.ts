@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalWorkers, type WorkerMessage } from '../../actors/index.ts';
-import { ControlState } from '../../cluster/control/control_state.ts';
 import { type ClusterHooks, changeGaps, emptyTable } from '../../cluster/index.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
 import { CodedError, silentLogger } from '../../lib/base/index.ts';
@@ -20,7 +19,8 @@ test('workers are asked with the current shard table until they have declared al
   let isCaughtUp = false;
   let version = 7;
   const unlisted = { times: 0 };
-  const state = new ControlState();
+  let committed: ReturnType<typeof changeGaps>;
+  const entries = () => committed?.updates.flatMap((update) => ('put' in update ? update.put : [])) ?? [];
   const gapUntil = (toMs: number) => ({ cause: 'deleted_late', fromMs: 0, toMs }) as const;
   const pendingGaps = { list: [gapUntil(1)] };
   const stop = keepDeclared({
@@ -48,7 +48,7 @@ test('workers are asked with the current shard table until they have declared al
       unlisted,
       raft: {
         catchUp: () => Promise.resolve(isCaughtUp),
-        keyed: () => ({ get: () => undefined, entries: () => state.entries('feature') }),
+        keyed: () => ({ get: () => undefined, entries }),
       },
     }),
   });
@@ -78,7 +78,7 @@ test('workers are asked with the current shard table until they have declared al
   pendingGaps.list = [gapUntil(2)];
   asked()?.replyTo.ok(undefined);
   await scheduler.runFor(500);
-  state.apply(changeGaps([], () => pendingGaps.list) ?? assert.fail());
+  committed = changeGaps([], () => pendingGaps.list);
   pendingGaps.list = [gapUntil(3)];
   await scheduler.runFor(500);
   assert.equal(mustDeclare, true, 'others may not have heard of the table yet');

@@ -16,7 +16,14 @@ export { formatShards } from './missing.ts';
 export { type ClusterRead, selectInBatches, seriesPages } from './ordered_batches.ts';
 export { gapAdmits, gapWarning, lossWarnings, overlaps, retentionWarnings } from './past_warnings.ts';
 export type { LookupRequest } from './payload.ts';
-export { ExecuteKind, encodePartialRequest, encodeSelect, matcherSets, withScope } from './payload.ts';
+export {
+  ExecuteKind,
+  encodePartialRequest,
+  encodeSelect,
+  matcherSets,
+  withAssumedRules,
+  withScope,
+} from './payload.ts';
 export { pinnedShards } from './pinned.ts';
 export { plannedReads } from './planned_reads.ts';
 export { type BatchedQuery, runBatch } from './query_batch.ts';

@@ -11,8 +11,7 @@ import {
   originMs,
   sampledSeries,
 } from '../../storage/tsdb/testing/history_store.ts';
-import { encodePartialRequest, encodeSelect, openResponse } from '../distributed/index.ts';
-import { withAssumedRules } from '../distributed/payload.ts';
+import { encodePartialRequest, encodeSelect, openResponse, withAssumedRules } from '../distributed/index.ts';
 import { Engine, type Storage } from '../promql/index.ts';
 import { Executions } from './executions.ts';
 import { viewOf } from './testing/view_of.ts';
