@@ -482,7 +482,7 @@ export const testedMutations: readonly Mutation[] = [
       'if (',
     ],
   ),
-  ...noticedBy('regression', 'src/actors/scrape/target_route.test.ts', [
+  ...noticedBy('regression', 'src/actors/scrape/connect_race.test.ts', [
     'a node that has lost the race still sends its request',
     'actors/scrape/connect_race',
     'if (!connecting.has(attempt)) throw',
