@@ -114,16 +114,21 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
   await progress(joiner, 2);
   const expected = await until('a complete result', () => rawSamples(joiner.url, selector, atMs));
   const sent = selector.replace('}', ',site="a"}');
-  await untilReceived(expected, async () => {
+  const delivered = await untilReceived(expected, async () => {
     await fetch(`${victoria.url}/internal/force_flush`);
     return rawSamples(victoria.url, sent, atMs, 'site');
   });
+  // At a change of owner, both nodes can make the same scheduled scrape. The cluster keeps the new owner's values, but
+  // both are sent, and Prometheus keeps the first.
+  const doubled = [...delivered.values()].filter(({ size }) => size > 1).length;
+  assert.ok(doubled < 0.01 * expected.size, `${doubled} of ${expected.size} samples have two values`);
   // A killed node's WAL, or a node that stalled until it lost its shards, delivers a scrape after later ones.
   const received = await until('Prometheus has stored or refused every sample', async () => {
     const found = await rawSamples(prometheus.url, sent, atMs, 'site');
     const refused = refusedTimesMs(prometheus);
-    for (const [key, value] of expected) {
-      if (found.has(key)) assert.equal(found.get(key), value, key);
+    for (const key of expected.keys()) {
+      const stored = found.get(key);
+      if (stored !== undefined) assert.ok(delivered.get(key)?.isSupersetOf(stored), key);
       else if (!refused.has(timeMsOf(key))) throw new Error(`${key} has not arrived`);
     }
     return found;

@@ -10,8 +10,8 @@ import { startReal } from '../../compatibility/peers/programs.ts';
 import { Server } from '../../harness/child.ts';
 import { type Cleanup, testDirectory } from '../../harness/nodes.ts';
 
-/** Values by series and timestamp. */
-export type RawSamples = Map<string, string>;
+/** Values by series and timestamp. Only VictoriaMetrics can have several: it keeps all that it is sent. */
+export type RawSamples = Map<string, Set<string>>;
 
 export const timeMsOf = (key: string): number => Math.round(Number(key.split(' ').at(-1)) * 1000);
 
@@ -77,22 +77,27 @@ export async function rawSamples(
         .filter(([name]) => name !== without)
         .sort(),
     );
-    for (const [seconds, value] of [...values, ...histograms])
-      samples.set(`${series} ${seconds}`, JSON.stringify(value));
+    for (const [seconds, value] of [...values, ...histograms]) {
+      const key = `${series} ${seconds}`;
+      samples.set(key, (samples.get(key) ?? new Set<string>()).add(JSON.stringify(value)));
+    }
   }
   return samples;
 }
 
-/** Resolves when the receiver has every expected sample. */
-export async function untilReceived(expected: RawSamples, read: () => Promise<RawSamples>): Promise<void> {
+/** Resolves with the receiver's samples once they include every expected one. */
+export async function untilReceived(
+  expected: RawSamples,
+  read: () => Promise<RawSamples>,
+): Promise<RawSamples> {
   assert.ok(expected.size > 0);
-  await until('the receiver has every sample', async () => {
+  return until('the receiver has every sample', async () => {
     const found = await read();
-    const missing = [...expected].filter(([key, value]) => found.get(key) !== value);
-    if (missing.length === 0) return true;
+    const missing = [...expected].filter(([key, values]) => !found.get(key)?.isSupersetOf(values));
+    if (missing.length === 0) return found;
     const shown = missing
       .filter((_, i) => i % Math.ceil(missing.length / 8) === 0)
-      .map(([key, value]) => `${key} is ${found.get(key)}, not ${value}`);
+      .map(([key, values]) => `${key} is [${[...(found.get(key) ?? [])]}], not ${[...values]}`);
     throw new Error(`${missing.length} of ${expected.size} differ, such as\n${shown.join('\n')}`);
   });
 }
