@@ -262,7 +262,7 @@ export const problemKinds = {
   replica_unverified: {
     title: 'Replica not verified',
     remedy:
-      'Start the other replica. If its disk is gone, and you restored no copy or snapshot, accept the gap.',
+      'Start the other replica. If its disk is gone, accept the gap, or restore a backup if the unverified node started from a copy or snapshot.',
   },
   split_in_progress: {
     title: 'Shard split in progress',
@@ -404,7 +404,7 @@ export const problemKinds = {
   team_routing: {
     title: "Team's routing needs attention",
     remedy:
-      'Restore what is missing, hand it over with "torchring access transfer", or run "torchring alertmanager delete --team ID".',
+      'Fix the cause that the message names. Or give the configuration to another team with "torchring access transfer", or remove it with "torchring alertmanager delete --team ID".',
   },
   notifications_failing: {
     title: 'Notifications failing',
