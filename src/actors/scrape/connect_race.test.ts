@@ -16,7 +16,7 @@ async function race(connectMs: Record<string, number>) {
       timeoutMs: 10_000,
       start: async (node, { onConnect }) => {
         await delay(scheduler.clock, connectMs[String(node)] ?? 0);
-        onConnect(undefined);
+        onConnect?.(undefined);
         senders.push(node);
       },
     },

@@ -127,8 +127,8 @@ remote_write: [${receivers.map(({ url }) => `{url: "${url}/api/v1/write", queue_
     const found = await rawSamples(prometheus.url, sent, atMs, 'site');
     const refused = refusedTimesMs(prometheus);
     for (const key of expected.keys()) {
-      const stored = found.get(key);
-      if (stored !== undefined) assert.ok(delivered.get(key)?.isSupersetOf(stored), key);
+      const [stored] = found.get(key) ?? [];
+      if (stored !== undefined) assert.ok(delivered.get(key)?.has(stored), key);
       else if (!refused.has(timeMsOf(key))) throw new Error(`${key} has not arrived`);
     }
     return found;

@@ -93,7 +93,9 @@ export async function untilReceived(
   assert.ok(expected.size > 0);
   return until('the receiver has every sample', async () => {
     const found = await read();
-    const missing = [...expected].filter(([key, values]) => !found.get(key)?.isSupersetOf(values));
+    const missing = [...expected].filter(([key, values]) =>
+      [...values].some((one) => !found.get(key)?.has(one)),
+    );
     if (missing.length === 0) return found;
     const shown = missing
       .filter((_, i) => i % Math.ceil(missing.length / 8) === 0)
