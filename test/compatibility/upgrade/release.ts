@@ -3,12 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.7.0', commit: '38724c46d5a090f8ab0fbbdd6493950ae9c0d534' } as const;
+export const release = { version: '0.8.0', commit: 'bc2f210853791e7445a88193092fda62289e0c34' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
-  version: '0.6.0',
-  commit: '06b2c5eca5eefd9a675b3be7041a518550ec14a0',
+  version: '0.7.0',
+  commit: '38724c46d5a090f8ab0fbbdd6493950ae9c0d534',
 } as const;
 
 /** The last release whose commands cannot read native histograms as columns. */
