@@ -27,6 +27,14 @@ test('free memory includes caches, and ends at the limit of a shared cgroup', ()
   assert.equal(freeWith({ ...machine, ...v1 }), 3_000);
 });
 
+test("the cache of its ZFS host is not an LXC guest's free memory", () => {
+  const guest = { '/proc/meminfo': `MemTotal: ${2 ** 21} kB\nMemAvailable: ${2 ** 20} kB\n` };
+  const large = `c_min 4 ${2 ** 30}\nsize 4 ${6 * 2 ** 30}\n`;
+  const small = `c_min 4 0\nsize 4 ${2 ** 29}\nmemory_all_bytes 4 ${2 ** 34}\n`;
+  for (const arcstats of [large, small])
+    assert.equal(freeWith({ ...guest, '/proc/spl/kstat/zfs/arcstats': arcstats }), 2 ** 30);
+});
+
 test('a node that shares memory may take more than an equal part, and refuses when the others have the rest', () => {
   const clock = new VirtualClock();
   const used = { own: 400, others: 100 };

@@ -6,10 +6,18 @@ const numberAfter = (text: string, name: string): number =>
 
 /** Infinity where the system does not tell, which is everywhere but on Linux. */
 export function freeMemoryBytes(read: (path: string) => string = readIfThere): number {
-  const bytes = 1024 * numberAfter(read('/proc/meminfo'), 'MemAvailable');
-  if (Number.isNaN(bytes)) return Number.POSITIVE_INFINITY;
-  // ZFS fills most of the memory with a cache that Linux counts as used.
-  const zfs = read('/proc/spl/kstat/zfs/arcstats');
-  const zfsBytes = Math.max(0, numberAfter(zfs, 'size') - numberAfter(zfs, 'c_min')) || 0;
-  return Math.max(0, Math.min(bytes + zfsBytes, cgroupFreeBytes(read)));
+  const meminfo = read('/proc/meminfo');
+  const availableBytes = 1024 * numberAfter(meminfo, 'MemAvailable');
+  if (Number.isNaN(availableBytes)) return Number.POSITIVE_INFINITY;
+  const totalBytes = 1024 * numberAfter(meminfo, 'MemTotal');
+  const cacheBytes = zfsCacheBytes(read('/proc/spl/kstat/zfs/arcstats'), totalBytes, availableBytes);
+  return Math.max(0, Math.min(availableBytes + cacheBytes, cgroupFreeBytes(read)));
+}
+
+/** ZFS fills most of the memory with a cache that Linux counts as used. An LXC guest sees its host's, which frees nothing for it. */
+function zfsCacheBytes(arcstats: string, totalBytes: number, availableBytes: number): number {
+  const bytes = numberAfter(arcstats, 'size');
+  const isOfHost =
+    numberAfter(arcstats, 'memory_all_bytes') > totalBytes || bytes > totalBytes - availableBytes;
+  return isOfHost ? 0 : Math.max(0, bytes - numberAfter(arcstats, 'c_min')) || 0;
 }
