@@ -110,6 +110,13 @@ groups:
         annotations:
           summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
           runbook: docs/troubleshoot/samples.md#memory-is-short
+      - alert: TorchringNeedsNodes
+        expr: max by (job) (torchring_cluster_nodes_needed) > max by (job) (torchring_cluster_members{state="alive"})
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: Torchring needs {{ $value }} nodes for its load. Run "torchring cluster capacity".
+          runbook: docs/operate/grow.md#do-i-need-another-node
       - alert: TorchringWorkerCrashed
         expr: sum by (job, instance) (increase(torchring_thread_restarts_total[15m])) > 0
         labels: { severity: warning }

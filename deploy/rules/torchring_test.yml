@@ -223,6 +223,24 @@ tests:
               summary: "Node a uses 68% of its memory limit."
               runbook: docs/troubleshoot/samples.md#memory-is-short
 
+  - name: too few nodes for an hour, whatever a node without a verdict says
+    input_series:
+      - series: torchring_cluster_nodes_needed{job="torchring", instance="a"}
+        values: 3x69 4x70
+      - series: torchring_cluster_nodes_needed{job="torchring", instance="b"}
+        values: NaN+0x140
+      - series: torchring_cluster_members{job="torchring", instance="a", state="alive"}
+        values: 3x140
+    alert_rule_test:
+      - { eval_time: 129m, alertname: TorchringNeedsNodes }
+      - eval_time: 130m
+        alertname: TorchringNeedsNodes
+        exp_alerts:
+          - exp_labels: { job: torchring, severity: warning }
+            exp_annotations:
+              summary: 'Torchring needs 4 nodes for its load. Run "torchring cluster capacity".'
+              runbook: docs/operate/grow.md#do-i-need-another-node
+
   - name: a worker crash, for fifteen minutes
     input_series:
       - series: torchring_thread_restarts_total{job="torchring", instance="a", thread="worker-0"}
