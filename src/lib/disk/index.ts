@@ -9,6 +9,7 @@ export {
   listTables,
   logBytes,
 } from './database_check.ts';
+export { diskSpace, diskSpaceSync, spaceOf } from './disk_space.ts';
 export { DiskFileTree, type FileTree } from './file_tree.ts';
 export {
   cloneDatabase,

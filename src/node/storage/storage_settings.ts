@@ -1,7 +1,8 @@
 /** What the configuration file says of storage, over what the flags say: the file may change while the node runs. */
-import { statfsSync } from 'node:fs';
+
 import type { Retention as SeriesRetention } from '../../alerts/rules/index.ts';
 import type { Consensus } from '../../cluster/index.ts';
+import { diskSpaceSync } from '../../lib/disk/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import { historyOf } from '../../storage/policy/index.ts';
@@ -60,8 +61,7 @@ export function retentionInForce(
 }
 
 function fileSystemBytes(path: string): number {
-  const { blocks, bsize } = statfsSync(path);
-  return blocks * bsize;
+  return diskSpaceSync(path).totalBytes;
 }
 
 /** The `storageRetention` field of the runtime information, such as `30d or 100GiB`. */

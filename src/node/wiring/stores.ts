@@ -1,5 +1,5 @@
 /** Wires the arrangement of shards in stores: the moves at a start, and the reports of load and capacity. */
-import { statfs } from 'node:fs/promises';
+import { diskSpace } from '../../lib/disk/index.ts';
 import { diskReserveBytes, splitCall, workerOfShard } from '../../storage/shards/index.ts';
 import { type SplitCapacity, splitCapacityCall } from '../backends/cluster_split.ts';
 import { clusterFlags } from '../flags/cluster_flags.ts';
@@ -77,7 +77,7 @@ export class NodeStores {
 
   async #splitCapacity({ cluster, calls }: NodeServices): Promise<SplitCapacity> {
     const { flags, settings } = this.#context;
-    const { bavail, blocks, bsize } = await statfs(flags.storagePath);
+    const { freeBytes, totalBytes } = await diskSpace(flags.storagePath);
     const linkError = this.#hasHardLinks ? undefined : hardLinkError(flags.storagePath);
     this.#hasHardLinks = linkError === undefined;
     const used = new Set(
@@ -85,10 +85,7 @@ export class NodeStores {
     );
     return {
       workers: await calls.here(splitCall, undefined),
-      freeBytes: Math.max(
-        0,
-        Math.floor(bavail * bsize - diskReserveBytes(flags.storageMinFreeBytes, blocks * bsize)),
-      ),
+      freeBytes: Math.max(0, Math.floor(freeBytes - diskReserveBytes(flags.storageMinFreeBytes, totalBytes))),
       linkError,
       hasBucket: flags.bucketUrl !== '',
       idleWorkers: workersWanted(flags) - used.size,

@@ -2,9 +2,10 @@
  * The blocks in a bucket as the source of an import. The indexes are downloaded and scanned one at a time. After that,
  * the local disk holds only the blocks of the part that is being imported, and of those only the chunk files that are needed.
  */
-import { statfsSync } from 'node:fs';
+
 import { tmpdir } from 'node:os';
 import { type Block, chunkFileName } from '../../../formats/prometheus_files/index.ts';
+import { diskSpaceSync } from '../../../lib/disk/index.ts';
 import type { Bucket } from '../../../storage/objects/index.ts';
 import { type Progress, shownBytes } from '../progress.ts';
 import { type BlockPart, BlockParts } from './block_parts.ts';
@@ -96,8 +97,7 @@ function diskNeeds(
 
 function freeTemporaryBytes(): number {
   try {
-    const { bavail, bsize } = statfsSync(tmpdir());
-    return bavail * bsize;
+    return diskSpaceSync(tmpdir()).freeBytes;
   } catch (error) {
     throw temporaryFileError(error);
   }

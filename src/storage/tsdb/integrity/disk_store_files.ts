@@ -1,7 +1,7 @@
 /** The files of a store on a real disk: `store-N/`, its commit mark and notes beside it, and `quarantine/TIME-store-N/`. */
 
 import { existsSync } from 'node:fs';
-import { readdir, readFile, rename, rm, statfs } from 'node:fs/promises';
+import { readdir, readFile, rename, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import {
@@ -10,6 +10,7 @@ import {
   checkTableFile,
   cloneDatabase,
   type DamagedLog,
+  diskSpace,
   hasData,
   linkOrCopy,
   listTables,
@@ -199,9 +200,8 @@ export class DiskStoreFiles implements StoreFiles {
     await probeWrite(this.#path, await this.reopenBytes());
   }
 
-  async space(): Promise<{ freeBytes: number; totalBytes: number }> {
-    const { bavail, blocks, bsize } = await statfs(this.#path);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+  space(): Promise<{ freeBytes: number; totalBytes: number }> {
+    return diskSpace(this.#path);
   }
 }
 
