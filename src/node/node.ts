@@ -236,10 +236,10 @@ export class TorchringNode {
       moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
     });
     this.#stores.watch(this.#services);
-    const { applier, calls, discovery } = this.#services;
+    const { applier, calls, capacity, discovery } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
-    calls.handle(usageCall, () => usage.report(settings.nodeId));
+    calls.handle(usageCall, () => usage.report(settings.nodeId, capacity.diskSecondsUntilFull));
     calls.handle(metricUseCall, () => this.#useCounts.report());
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
     const secrets = { files: diskFiles, key: `${flags.clusterName}\n${options.secret}` };

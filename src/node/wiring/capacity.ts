@@ -29,7 +29,7 @@ export function wireCapacity(context: ClusterContext, rules: RuleManager, applie
     calls.handle(sizeReportCall, async () => (await reporter.measure()) ?? null);
     onStop(() => reporter.stop());
   }
-  const capacity = new Capacity({ ...context, copies: flags.clusterReplicationFactor });
+  const capacity = new Capacity({ ...context, retention, copies: flags.clusterReplicationFactor });
   onStop(capacity.stop);
   return capacity;
 }

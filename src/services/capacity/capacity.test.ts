@@ -10,7 +10,7 @@ import {
 } from '../../cluster/testing/size_reports.ts';
 import { atOnce, seededRandom } from '../../lib/base/index.ts';
 import * as assessment from './assessment.ts';
-import { forecastBlocks } from './disk_forecast.ts';
+import { forecastBlocks, secondsUntilFull } from './disk_forecast.ts';
 import { afterwardsText, capacityProblems, verdictTexts } from './texts.ts';
 
 const assess = (scenario: Scenario) => atOnce(assessment.assess(scenario));
@@ -112,6 +112,18 @@ test('the forecast of the disks counts towards the nodes needed, unless a retent
     disk: { ...report.disk, retained: 80 * gib },
   }));
   assert.equal(assess(bounded).nodesNeeded, 3);
+});
+
+test("the time until a node's disk is full follows from the same forecast", () => {
+  const days = (laterBytes: number | undefined, keptMs = Infinity): number | null => {
+    const sizes = shards({ series: 10, bytes: gib, ...(laterBytes && { laterBytes }) });
+    const { reports } = scenarioOf(machines(2), sizes);
+    const seconds = secondsUntilFull(reports[0] as SizeReport, reports, keptMs);
+    return seconds && Math.round(seconds / 86_400);
+  };
+  // 76 GiB are free, and 24 shards grow by 9.5 GiB each: a third of the period is left.
+  assert.deepEqual([days(10.5 * gib), days(10.5 * gib, 6 * dayMs)], [10, 2]);
+  assert.deepEqual([days(4 * gib), days(undefined)], [null, null]);
 });
 
 test('nodes on one machine count its memory and its disk once', () => {

@@ -28,6 +28,7 @@ import {
 import { type Calls, type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { CapacityView, NodeCapacityView, NodeLoadView } from '../../server/api/index.ts';
 import { assess, zoneLoss } from './assessment.ts';
+import { secondsUntilFull } from './disk_forecast.ts';
 import { MemberEvents } from './member_events.ts';
 import { afterwardsText, capacityProblems, verdictTexts } from './texts.ts';
 
@@ -45,10 +46,12 @@ export interface WhatIf {
 }
 
 interface Deps {
-  readonly cluster: ClusterParts<'events' | 'members' | 'problems' | 'raft' | 'shards'>;
+  readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'problems' | 'raft' | 'shards'>;
   readonly calls: Pick<Calls, 'node'>;
   /** The replication factor until the members have committed theirs. */
   readonly copies: number;
+  /** `keptMs` is the age at which blocks leave the disk. */
+  readonly retention: () => { readonly keptMs: number };
   readonly clock: Clock;
   readonly log: Logger;
   readonly registry: Registry;
@@ -57,6 +60,8 @@ interface Deps {
 interface Status {
   readonly problems: readonly Problem[];
   readonly nodesNeeded?: number;
+  /** The reports from which the disk use was forecast. Absent with too little history. */
+  readonly forecastFrom?: SizeReports;
 }
 
 export class Capacity {
@@ -96,6 +101,14 @@ export class Capacity {
       registers: [registry],
       collect: () => gauge.set(this.#currentStatus().nodesNeeded ?? Number.NaN),
     });
+  }
+
+  /** Of this node's disk, by the forecast of `view`. */
+  get diskSecondsUntilFull(): number | null {
+    const { cluster, retention } = this.#deps;
+    const reports = this.#currentStatus().forecastFrom;
+    const own = reports?.get(cluster.nodeId);
+    return reports && own ? secondsUntilFull(own, [...reports.values()], retention().keptMs) : null;
   }
 
   /** Rejects with CodedError: `bad_data` for an impossible change, `unavailable` if no node has reported. */
@@ -226,6 +239,9 @@ export class Capacity {
     this.#status = {
       problems: capacityProblems(scenario, assessment, unplaced).filter((problem) => !isPremature(problem)),
       nodesNeeded: assessment.nodesNeeded,
+      ...(assessment.diskForecast && {
+        forecastFrom: new Map(scenario.ids.map((id) => [id, scenario.report(id)])),
+      }),
     };
   }
 }

@@ -1,4 +1,5 @@
 /** Forecasts a shard's local blocks from the blocks themselves, so that a restart or a move loses no history. */
+import { diskOf, type SizeReport, sumOf } from '../../cluster/index.ts';
 
 export const forecastDays = 30;
 const dayMs = 86_400_000;
@@ -40,4 +41,18 @@ export function forecastBlocks(
   const fromMs = Math.max(nowMs - dayMs, Math.min(...recent.map(({ minTimeMs }) => minTimeMs)));
   if (toMs - fromMs < Math.min(historyMsMin, keptMs / 4)) return undefined;
   return remaining + (bytesSince(recent, fromMs) / (toMs - fromMs)) * Math.min(horizonMs, keptMs * overhang);
+}
+
+/** When the forecast of all nodes on the report's disk fills it. Null if that is not within `forecastDays`. */
+export function secondsUntilFull(
+  report: SizeReport,
+  all: readonly SizeReport[],
+  keptMs: number,
+): number | null {
+  const shards = all.flatMap(({ disk, shards }) => (disk.id === report.disk.id ? shards : []));
+  const growthBytes = sumOf(shards, ({ bytes, laterBytes = bytes }) => laterBytes - bytes);
+  const freeBytes = Math.max(0, report.disk.free - report.disk.reserve);
+  if (growthBytes <= freeBytes || diskOf(report, all).isBounded) return null;
+  // The growth ends when as many blocks expire as are written.
+  return Math.round((Math.min(horizonMs, keptMs * overhang) / 1000) * (freeBytes / growthBytes));
 }

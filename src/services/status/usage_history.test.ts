@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { pointBetween, secondsUntilFull } from './usage_history.ts';
+import { pointBetween } from './usage_history.ts';
 
 const reading = {
   timeMs: 0,
@@ -29,14 +29,4 @@ test('a point has the rates between two readings, and none after a worker restar
     samplesPerSecond: null,
     querySeconds: null,
   });
-});
-
-test('the time until the disk is full follows the trend of its free space', () => {
-  const untilFull = (...free: number[]) =>
-    secondsUntilFull(free.map((diskFreeBytes, at) => ({ timeMs: at * 60_000, diskFreeBytes })));
-  assert.equal(untilFull(130, 120, 110, 100), 600);
-  assert.deepEqual(
-    [untilFull(100, 100, 100, 100), untilFull(100, 90, 120, 130), untilFull(130, 100)],
-    [null, null, null],
-  );
 });

@@ -1,5 +1,5 @@
 /** How busy and how full this node is, with a short history. It is kept in memory, so it needs no scrape job. */
-import { statfs } from 'node:fs/promises';
+
 import { type LocalWorkers, metricsCall } from '../../actors/index.ts';
 import {
   type Clock,
@@ -10,14 +10,11 @@ import {
   type Timer,
 } from '../../lib/base/index.ts';
 import { type ControlCall, callThread, controlCall } from '../../lib/calls/index.ts';
+import { diskSpace } from '../../lib/disk/index.ts';
 
 const intervalMs = 15_000;
 const pointsMax = 120;
 const workerDeadlineMs = 4_000;
-/** The disk's trend is taken over up to a day, because compaction makes its use a sawtooth. */
-const diskIntervalMs = 5 * 60_000;
-const diskPointsMax = 288;
-const diskPointsMin = 4;
 
 /** Totals since the start, and gauges. */
 export interface UsageReading {
@@ -61,21 +58,6 @@ export function pointBetween(before: UsageReading, now: UsageReading): UsagePoin
   };
 }
 
-/** By the least-squares trend of the free space. Null if it is not falling, or there are too few readings. */
-export function secondsUntilFull(
-  readings: readonly Pick<UsageReading, 'timeMs' | 'diskFreeBytes'>[],
-): number | null {
-  const last = readings.at(-1);
-  if (last === undefined || readings.length < diskPointsMin) return null;
-  const meanMs = readings.reduce((sum, { timeMs }) => sum + timeMs, 0) / readings.length;
-  let [covariance, variance] = [0, 0];
-  for (const { timeMs, diskFreeBytes } of readings) {
-    covariance += (timeMs - meanMs) * (diskFreeBytes - last.diskFreeBytes);
-    variance += (timeMs - meanMs) ** 2;
-  }
-  return covariance < 0 ? Math.round(last.diskFreeBytes / (-covariance / variance) / 1000) : null;
-}
-
 interface Metric {
   readonly name: string;
   readonly values: readonly {
@@ -102,7 +84,6 @@ export class UsageHistory {
   readonly #deps: Deps;
   readonly #path: string;
   readonly #points: UsagePoint[] = [];
-  readonly #disk: UsageReading[] = [];
   #last: UsageReading | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
@@ -114,14 +95,14 @@ export class UsageHistory {
   }
 
   /** This node's entry of /api/v1/status/nodes. A stalled worker leaves only `series` unknown. */
-  async report(node: string): Promise<object> {
+  async report(node: string, diskSecondsUntilFull: number | null): Promise<object> {
     const metrics = await this.#workerMetrics();
     return {
       node,
       series: metrics === undefined ? null : sumOf(metrics, 'prometheus_tsdb_head_series'),
       memoryBytes: process.memoryUsage.rss(),
       diskBytes: this.#last?.diskBytes ?? null,
-      diskSecondsUntilFull: secondsUntilFull(this.#disk),
+      diskSecondsUntilFull,
       history: this.#points,
     };
   }
@@ -139,8 +120,6 @@ export class UsageHistory {
       if (this.#last !== undefined && now.timeMs > this.#last.timeMs)
         this.#points.push(pointBetween(this.#last, now));
       if (this.#points.length > pointsMax) this.#points.shift();
-      if (now.timeMs - (this.#disk.at(-1)?.timeMs ?? 0) >= diskIntervalMs) this.#disk.push(now);
-      if (this.#disk.length > diskPointsMax) this.#disk.shift();
       this.#last = now;
     } catch (error) {
       log.debug({ err: errorText(error) }, "Failed to read this node's resource use");
@@ -156,7 +135,7 @@ export class UsageHistory {
     const { registry, clock, memory } = this.#deps;
     const own = async (name: string): Promise<Metric['values']> =>
       ((await registry.getSingleMetric(name)?.get()) as Metric | undefined)?.values ?? [];
-    const [metrics, disk] = await Promise.all([this.#workerMetrics(), statfs(this.#path)]);
+    const [metrics, disk] = await Promise.all([this.#workerMetrics(), diskSpace(this.#path)]);
     const delays = (await own('torchring_thread_probe_delay_seconds')).map(({ value }) => value);
     const durations = await own('prometheus_engine_query_duration_seconds');
     const totals = (suffix: string): number[] =>
@@ -175,8 +154,8 @@ export class UsageHistory {
         ...delays,
         metrics === undefined ? workerDeadlineMs / 1000 : 0,
       ),
-      diskFreeBytes: disk.bavail * disk.bsize,
-      diskBytes: (disk.blocks - disk.bfree + disk.bavail) * disk.bsize,
+      diskFreeBytes: disk.freeBytes,
+      diskBytes: disk.usedBytes + disk.freeBytes,
     };
   }
 
