@@ -202,7 +202,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
     registry,
   });
   context.after(() => replication.stop());
-  const router = new Router(view, hosted, undefined as never, clock, seededRandom(1), async () => ({
+  const router = new Router(view, hosted, undefined as never, clock, async () => ({
     series: [],
     isIncomplete: false,
   }));

@@ -3,9 +3,8 @@
  * evaluation is that of its slot, whenever it starts. The ticks follow the wall clock, so the results of all nodes share commits too.
  */
 import { type Clock, delay } from '../../lib/base/index.ts';
-import { lingerMaxMs } from '../../storage/ingest/index.ts';
 
-const tickMs = lingerMaxMs;
+const tickMs = 200;
 /** A group with a shorter interval starts at once, because a wait would take too much of its time for evaluation. */
 const intervalMinMs = 5 * tickMs;
 

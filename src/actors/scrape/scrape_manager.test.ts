@@ -5,7 +5,7 @@ import { singleEntry } from '../../cluster/index.ts';
 import { type HttpClient, ScrapeError } from '../../collect/scrape/index.ts';
 import { batchLines, scrapeConfig } from '../../collect/scrape/testing/fixtures.ts';
 import type { Staleness, WriterSpec } from '../../collect/staleness/index.ts';
-import { Problems, seededRandom } from '../../lib/base/index.ts';
+import { Problems } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { emptyOutcome, Router } from '../../storage/ingest/index.ts';
@@ -37,7 +37,6 @@ class World {
     this.#hosted,
     undefined as never,
     this.scheduler.clock,
-    seededRandom(1),
     async () => ({ series: [], isIncomplete: false }),
   );
   /** `time url` per scrape, in milliseconds since the start. */

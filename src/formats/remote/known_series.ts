@@ -14,7 +14,6 @@ import {
   type PieceEnd,
   PieceTable,
   type RosterOwner,
-  uncachedStoreRef,
 } from '../../lib/model/index.ts';
 
 const columnSizeMin = 256;
@@ -195,7 +194,7 @@ export class KnownSeries implements RosterOwner {
       this.#place = doubled(this.#place);
       this.#placeRequest = doubled(this.#placeRequest);
     }
-    this.#storeRef[series] = this.isFull ? uncachedStoreRef : -1;
+    this.#storeRef[series] = -1;
     if (!this.isFull) this.#target[series] = this.#targetOf(labels);
     return series;
   }

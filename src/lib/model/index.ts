@@ -6,7 +6,6 @@ export {
   deltaStartTime,
   isStartZero,
   notePrefix,
-  uncachedStoreRef,
   type WriteBatch,
   WriteBatchBuilder,
   withStartZeros,

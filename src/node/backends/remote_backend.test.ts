@@ -105,7 +105,7 @@ test('a write that cannot start in time is marked as refused for the load', asyn
   assert.deepEqual([status, isOverloaded, told], [503, true, []]);
 });
 
-test('the workers take turns at routing writes, and lingering does not count as delay', async () => {
+test('the workers take turns at routing writes', async () => {
   const clock = new VirtualClock();
   const routedBy: number[] = [];
   const workers = new LocalWorkers({ shards: 2, stores: 2, workers: 2 });
@@ -113,7 +113,7 @@ test('the workers take turns at routing writes, and lingering does not count as 
     const ask = async () => {
       routedBy.push(index);
       clock.advance(500);
-      return { status: 204, lingeredMs: 200 };
+      return { status: 204 };
     };
     workers.set(index, { ask } as unknown as ActorRef<WorkerMessage>);
   }
@@ -122,5 +122,5 @@ test('the workers take turns at routing writes, and lingering does not count as 
   const { backend } = backendWith(1, { workers, clock, entrances: { writes, bodyBytesMax: 100 } });
   for (let i = 0; i < 4; i++) await backend.write(Uint8Array.of(0), 1);
   assert.deepEqual(routedBy, [0, 0, 1, 1]);
-  assert.deepEqual(delays, [300, 300, 300, 300]);
+  assert.deepEqual(delays, [500, 500, 500, 500]);
 });

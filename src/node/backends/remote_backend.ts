@@ -45,7 +45,6 @@ import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
 import { sumsDeltas } from '../flags/features.ts';
 import { RoutingWorker } from './routing_worker.ts';
-import { SequentialSenders } from './sequential_senders.ts';
 
 const readsWaitingMax = 1_000;
 
@@ -92,14 +91,12 @@ export class NodeRemoteBackend implements RemoteBackend {
   readonly #reads: Entrance;
   readonly #readWarnings: Counter;
   readonly #routing: RoutingWorker;
-  readonly #sequential: SequentialSenders;
   readonly #federationErrors: Counter;
   readonly #federationWarnings: Counter;
   #lastId = 0;
 
   constructor(deps: RemoteBackendDeps) {
     this.#deps = deps;
-    this.#sequential = new SequentialSenders(deps.clock);
     this.#routing = new RoutingWorker(deps.workers, deps.clock);
     this.#features = {
       zeroSamples: deps.features.includes('created-timestamp-zero-ingestion'),
@@ -147,12 +144,11 @@ export class NodeRemoteBackend implements RemoteBackend {
     permit: Permit = {},
     sender: Sender = unnamedSender,
   ): Promise<WriteResponse> {
-    return this.#admitted({ permit, sender, bytes: snappySize(body), signal }, (worker, isSequential) => {
+    return this.#admitted({ permit, sender, bytes: snappySize(body), signal }, (worker) => {
       const replicaLabel = this.#deps.policy?.('haSenders')?.replicaLabel;
       const request = {
         body,
         protocol,
-        isSequential,
         ...this.#features,
         ...this.#writeRules(permit),
         replicaLabel,
@@ -167,13 +163,13 @@ export class NodeRemoteBackend implements RemoteBackend {
     permit: Permit = {},
     sender: Sender = unnamedSender,
   ): Promise<WriteResponse> {
-    return this.#admitted({ permit, sender, bytes: otlpSize(body), signal }, (worker, isSequential) => {
+    return this.#admitted({ permit, sender, bytes: otlpSize(body), signal }, (worker) => {
       const rules = {
         ...otlpRules(this.#config().otlp, this.#deltaRule()),
         ...this.#features,
         lookbackMs: this.#deps.limits.lookbackMs,
       };
-      const request = { body, rules, isSequential, ...this.#writeRules(permit) };
+      const request = { body, rules, ...this.#writeRules(permit) };
       return callThread(worker, otlpCall, request, { transfer: movable(body.bytes) });
     });
   }
@@ -193,19 +189,13 @@ export class NodeRemoteBackend implements RemoteBackend {
 
   async #admitted(
     { permit, sender, bytes, signal }: ReceivedWrite,
-    write: (worker: Thread, isSequential: boolean) => Promise<RemoteWriteOutcome>,
+    write: (worker: Thread) => Promise<RemoteWriteOutcome>,
   ): Promise<WriteResponse> {
     const { writes, bodyBytesMax } = this.#deps.entrances;
     if (bytes > bodyBytesMax) return { status: 400, message: tooLargeText(bodyBytesMax), ...nothingWritten };
     const work = { source: sender.source, name: sender.name, cost: requestCost + bytes };
     const response = await unlessUnavailable(() =>
-      writes.pass(work, sender.waitMaxMs, signal, async (ticket) => {
-        const { lingeredMs = 0, ...outcome } = await this.#sequential.run(sender.source, (isSequential) =>
-          write(this.#routing.for(bytes), isSequential),
-        );
-        ticket.excuse(lingeredMs);
-        return outcome;
-      }),
+      writes.pass(work, sender.waitMaxMs, signal, () => write(this.#routing.for(bytes))),
     );
     return this.#counted(permit, response);
   }

@@ -222,7 +222,7 @@ export async function startWorker(
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
   const engine = new Engine({ limits, features, clock, hasRoom });
   const [select, totals] = [selector(replicasFor, engine), totalsDeps(view, thread, shared)];
-  const router = new Router(view, hosted, peers, clock, random, select, minInSync, log, totals);
+  const router = new Router(view, hosted, peers, clock, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
   const notesOf = (store: ShardReader) => remoteStorage.handoffNotes(store).concat(ingestNotes(store));
   const unlistedFromMs = (): number => parts.repair.unlisted.fromMs;

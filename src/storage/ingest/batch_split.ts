@@ -106,7 +106,7 @@ export class BatchSplitter {
       for (let i = 0; i < part.places.length; i++) {
         const storeRef = part.storeRefs[i] as number;
         const place = part.places[i] as number;
-        if (plan.away?.[place] === 1 ? isSentNumber(storeRef) : storeRef !== -1) storeRefs[place] = storeRef;
+        if (plan.away?.[place] !== 1 && storeRef !== -1) storeRefs[place] = storeRef;
       }
     }
   }
@@ -150,11 +150,6 @@ export class BatchSplitter {
   }
 }
 
-/** The number under which a series is sent to other workers (SentRecords). Unlike a store's reference, it holds in every shard. */
-function isSentNumber(storeRef: number): boolean {
-  return storeRef < -1;
-}
-
 function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
   const placer = new Placer(table);
   const { length } = series;
@@ -194,7 +189,7 @@ function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<Sp
         placeIn[of] = end - begin;
         allPlaces[end] = of;
         // Another store's reference may mean another series.
-        allRefs[end] = away?.[of] === 1 && !isSentNumber(storeRef) ? -1 : storeRef;
+        allRefs[end] = away?.[of] === 1 ? -1 : storeRef;
       }
     }
     const places = allPlaces.subarray(begin, end);

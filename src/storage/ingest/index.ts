@@ -11,4 +11,3 @@ export { Router } from './router.ts';
 export { heldNotes, heldSinceMs } from './senders/held_notes.ts';
 export { mergeUses, type SenderUse } from './senders/sender_uses.ts';
 export type { SelectFromCluster } from './stored_samples.ts';
-export { lingerMaxMs } from './write_rounds.ts';

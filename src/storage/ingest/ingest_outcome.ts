@@ -23,7 +23,6 @@ export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<Inge
   if (one.unavailableReason !== undefined) sum.unavailableReason = one.unavailableReason;
   if (one.isHeld === true) sum.isHeld = true;
   if (one.needsRetry === true) sum.needsRetry = true;
-  if (one.lingeredMs !== undefined) sum.lingeredMs = Math.max(sum.lingeredMs ?? 0, one.lingeredMs);
 }
 
 /** The outcome of routing a batch to the owners of its series. */
@@ -37,6 +36,4 @@ export interface IngestOutcome extends AppendOutcome {
   isHeld?: true;
   /** Of a forwarded write, which gets one attempt: another may succeed. */
   needsRetry?: true;
-  /** The longest wait of an owner for other requests. Absent if there was none. */
-  lingeredMs?: number;
 }

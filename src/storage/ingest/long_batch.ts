@@ -14,7 +14,6 @@ import {
   type LabelSets,
   type Labels,
   NumberedLabelSets,
-  uncachedStoreRef,
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import { seriesWeight } from '../tsdb/index.ts';
@@ -122,7 +121,7 @@ const weighedSeries = 64;
 
 function costOf({ refs, storeRefs, series }: WriteBatch, at: number): number {
   const ref = refs[at] as number;
-  if (storeRefs !== undefined && storeRefs[ref] !== -1 && storeRefs[ref] !== uncachedStoreRef) return 1;
+  if (storeRefs !== undefined && storeRefs[ref] !== -1) return 1;
   if (at % weighedSeries !== weighedSeries - 1) return newSeriesCost;
   return newSeriesCost * (1 + weighedSeries * (seriesWeight(series.at(ref) as Labels) - 1));
 }

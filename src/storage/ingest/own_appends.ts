@@ -10,25 +10,18 @@ import {
 } from '../shards/index.ts';
 import { type AppendOptions, type AppendOutcome, hasDeltas } from '../tsdb/index.ts';
 import type { EarlierTotals } from './earlier_totals.ts';
-import type { IngestOutcome } from './ingest_outcome.ts';
 import type { Senders } from './senders/senders.ts';
 import type { StoredSamples } from './stored_samples.ts';
-import { lingerMaxMs, type RoundWrite, WriteRounds } from './write_rounds.ts';
+import { WriteRounds } from './write_rounds.ts';
 
 /** The least time that an attempt gets. */
 export const attemptDeadlineMs = 5_000;
 
-/** So many samples cost about as much as the messages and commits of their round. */
-const roundWorthSamples = 2_000;
 const roundSamplesMax = 16_384;
-/** A round with enough samples still waits a little, because receiving the next requests takes longer than storing them. */
-const shortWaitMs = 20;
-
-export type OwnOutcome = AppendOutcome & Pick<IngestOutcome, 'lingeredMs'>;
 
 type HostedShard = Awaited<ReturnType<HostedShards['host']>>;
 
-interface Attempt extends RoundWrite {
+interface Attempt {
   readonly hosted: HostedShard;
   readonly write: Write;
   readonly deadlineMs: number;
@@ -49,40 +42,27 @@ interface Deps {
 export class OwnAppends {
   readonly #view: ClusterView;
   readonly #deps: Deps;
-  readonly #rounds: WriteRounds<Attempt, OwnOutcome>;
-  /** Apart from those of clients and short, because each rule of a group may have to wait for the results before it. */
+  readonly #rounds: WriteRounds<Attempt, AppendOutcome>;
+  /** Apart from those of clients, because each rule of a group may have to wait for the results before it. */
   readonly #ruleRounds: WriteRounds<Attempt, AppendOutcome>;
 
   constructor(view: ClusterView, deps: Deps) {
     this.#view = view;
     this.#deps = deps;
-    this.#rounds = new WriteRounds(deps.clock, {
-      run: (attempts, lingered) => this.#runGroup(attempts, lingered),
-      waitMaxMs: (samples, lastRoundMs) =>
-        view.hasOthers && samples < roundWorthSamples
-          ? lingerMaxMs
-          : Math.min(shortWaitMs, Math.floor(3 * lastRoundMs)),
+    const options = {
+      run: (attempts: readonly Attempt[]) => this.#runGroup(attempts),
       sizeMax: roundSamplesMax,
-    });
-    this.#ruleRounds = new WriteRounds(deps.clock, {
-      run: (attempts) => this.#ask(attempts),
-      // Groups start together, so their results come in bursts. Only the first of a burst wait.
-      probeEveryMs: lingerMaxMs,
-      waitMaxMs: (_samples, _lastRoundMs, isProbe) => (isProbe ? shortWaitMs : 0),
-      sizeMax: roundWorthSamples,
-    });
+    };
+    this.#rounds = new WriteRounds(deps.clock, options);
+    this.#ruleRounds = new WriteRounds(deps.clock, options);
   }
 
-  async append(
-    write: Write,
-    { request, lingeredMs }: RoundWrite,
-    deadlineMs: number = attemptDeadlineMs,
-  ): Promise<OwnOutcome> {
+  async append(write: Write, deadlineMs: number = attemptDeadlineMs): Promise<AppendOutcome> {
     // A write that is stale already must not open a shard, or fail the others of its round.
     assertFence(this.#view, write);
     const hosted = await this.#deps.hosted.host(write.fence.shard);
     const mayBeOff = this.#deps.clock.isUncompared === true && this.#view.live.length > 1;
-    const attempt = { hosted, request, lingeredMs, write, deadlineMs };
+    const attempt = { hosted, write, deadlineMs };
     // A repeated result loses the samples of the deletions since its own evaluation, so it cannot share a record.
     if (write.kind === 'rule' && !write.isRepeated && this.#view.hasOthers)
       return this.#ruleRounds.add(write.fence.shard, attempt, write.batch.refs.length);
@@ -102,14 +82,8 @@ export class OwnAppends {
     if (this.#view.owns(shard)) this.#view.requireReplicas(shard, this.#deps.minInSync);
   }
 
-  async #runGroup(attempts: readonly Attempt[], lingered: readonly number[]): Promise<OwnOutcome[]> {
-    const outcomes: OwnOutcome[] =
-      attempts.length > 1 ? await this.#ask(attempts) : [await this.#appendAlone(attempts[0] as Attempt)];
-    for (const [at, outcome] of outcomes.entries()) {
-      const lingeredMs = lingered[at] ?? 0;
-      if (lingeredMs > 0) outcome.lingeredMs = lingeredMs;
-    }
-    return outcomes;
+  async #runGroup(attempts: readonly Attempt[]): Promise<AppendOutcome[]> {
+    return attempts.length > 1 ? this.#ask(attempts) : [await this.#appendAlone(attempts[0] as Attempt)];
   }
 
   #appendAlone(attempt: Attempt): Promise<AppendOutcome> {

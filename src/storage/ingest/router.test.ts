@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { clusterVersions, sampleEpoch, singleEntry } from '../../cluster/index.ts';
-import { CodedError, seededRandom } from '../../lib/base/index.ts';
+import { sampleEpoch, singleEntry } from '../../cluster/index.ts';
+import { CodedError } from '../../lib/base/index.ts';
 import {
   deltaStartTime,
-  encodeWriteBatch,
   Labels,
   placementShard,
   senderLabel,
@@ -27,7 +26,7 @@ import { noVerdict } from './batch_split.ts';
 import { emptyOutcome } from './ingest_outcome.ts';
 import { ReceivedWrites } from './received_writes.ts';
 import { Router } from './router.ts';
-import { decodeSentBatch } from './sent_batches.ts';
+import { decodeSentBatch, encodeSentBatch } from './sent_batches.ts';
 import { SeriesRefs } from './series_refs.ts';
 
 const shards = 4;
@@ -67,7 +66,6 @@ class World {
     } as unknown as HostedShards,
     inboxPeers(this.peers),
     this.scheduler.clock,
-    seededRandom(1),
     async () => ({ series: [], isIncomplete: false }),
     2,
   );
@@ -92,10 +90,6 @@ class World {
       return { ...entry, inSync: [...entry.inSync, ...others] };
     });
     this.view.update({ self: 'a', table: { version: ++this.#version, shards: entries }, live: ['a', 'b'] });
-  }
-
-  holdsVersion(): void {
-    this.view.update({ ...this.view.state, version: clusterVersions['0.8'] - 1 });
   }
 
   deletes(selector: string): void {
@@ -234,25 +228,6 @@ test('a slow append to a local shard is not repeated, unless the shard moves', a
   assert.deepEqual([outcome.appended, outcome.isHeld], [1, true]);
 });
 
-test('beside release 0.7.0, a batch is resent with its labels at once if the owner does not know its series', async () => {
-  const world = new World();
-  world.owners(() => 'b');
-  world.holdsVersion();
-  const batch = { ...batchOf('i'), storeRefs: new Int32Array(1).fill(-1) };
-  const first = world.router.write(0, batch);
-  const [named] = await world.routes();
-  named?.replyTo.ok(appended(1));
-  await first;
-  const second = world.router.write(0, batch);
-  const [numbered] = await world.routes();
-  assert.ok((numbered?.batch.length ?? 0) < (named?.batch.length ?? 0));
-  numbered?.replyTo.fail(new CodedError('unknown_stream', 'who?'));
-  const [again] = await world.routes();
-  assert.equal(again?.batch.length, named?.batch.length);
-  again?.replyTo.ok(appended(1));
-  assert.equal((await second).appended, 1);
-});
-
 test('an acknowledged write needs enough in-sync replicas before and after the append', async () => {
   const world = new World();
   const promise = (): Promise<number> =>
@@ -282,13 +257,14 @@ test('concurrent writes share an append, and one that waits for others follows i
   const both = Promise.all([write('i'), write('j', 'k')]);
   const [round, ...others] = await world.rounds();
   assert.deepEqual(others, []);
-  await world.scheduler.runFor(5);
   round?.replyTo.ok(round.writes.map(({ batch }) => appended(batch.refs.length)));
   assert.deepEqual(await both, [appended(1), appended(2)]);
 
+  void world.router.write(1, batchOf('slow'), { kind: 'client' });
+  await world.rounds();
   const waiting = write('i');
   assert.deepEqual(await world.rounds(), []);
-  world.owners(() => 'b', 2);
+  world.owners((shard) => (shard === 0 ? 'b' : 'a'), 2);
   await world.scheduler.runFor(200);
   assert.deepEqual(await world.rounds(), []);
   (await world.routes())[0]?.replyTo.ok(appended(1));
@@ -298,14 +274,9 @@ test('concurrent writes share an append, and one that waits for others follows i
 test('a write that waits for its round is stored under the epoch that holds then', async () => {
   const world = new World();
   world.owners(() => 'a', 1, shards, ['b']);
-  const write = () => world.router.write(0, batchOf('i'), { kind: 'client' });
-  const both = Promise.all([write(), write()]);
-  const [round] = await world.rounds();
-  await world.scheduler.runFor(5);
-  round?.replyTo.ok([appended(1), appended(1)]);
-  await both;
-
-  const waiting = write();
+  void world.router.write(1, batchOf('slow'), { kind: 'client' });
+  await world.rounds();
+  const waiting = world.router.write(0, batchOf('i'), { kind: 'client' });
   assert.deepEqual(await world.rounds(), []);
   world.owners(() => 'a', 3, shards, ['b']);
   await world.scheduler.runFor(500);
@@ -332,7 +303,7 @@ test('a write that an uncompared clock refuses is retried, without the others of
     ['j'],
   );
   retries[0]?.replyTo.ok(refused);
-  assert.deepEqual(await both, [appended(1), { ...refused, lingeredMs: 200 }]);
+  assert.deepEqual(await both, [appended(1), refused]);
 });
 
 test("an attempt of a client's write fails if a deletion of its samples overtakes it, and the next one is stored", async () => {
@@ -358,7 +329,7 @@ test('an attempt that was routed before a deletion of its samples is refused on 
   world.owners(() => 'a', 1, shards, ['b']);
   world.deletes('m');
   const received = new ReceivedWrites(world.view, world.router, world.scheduler.clock);
-  const batch = encodeWriteBatch(batchOf('i'));
+  const batch = encodeSentBatch({ batch: batchOf('i'), kind: 'client', isRepeated: false });
   const write = { shard: 0, epoch: 0, bypassOutOfOrder: false, placedSince: 0, isAcknowledged: true, batch };
   await assert.rejects(received.append(write, { lastDeletion: 0 }), /has overtaken/);
 });
@@ -471,10 +442,9 @@ test('the owner on another node gets the kind, epoch and deletion number of each
     ...(['generated', 'rule', 'held'] as const).map((kind) => ({ kind, lastDeletion: 7 })),
     ...(['lateScrape', 'merge'] as const).map((kind) => ({ kind, lastDeletion: 7, epoch: 4 })),
   ];
-  for (const [at, origin] of [...origins, ...origins].entries()) {
+  for (const origin of origins) {
     const world = new World();
     world.owners(() => 'b');
-    if (at >= origins.length) world.holdsVersion();
     void world.router.write(0, batchOf('i'), origin);
     (await world.routes())[0]?.replyTo.fail(new CodedError('transport_unavailable', 'gone'));
     await world.scheduler.runFor(200);

@@ -13,7 +13,6 @@ import {
   inSlices,
   type Logger,
   Pace,
-  type Random,
   silentLogger,
 } from '../../lib/base/index.ts';
 import { type Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
@@ -33,7 +32,6 @@ import {
 } from '../shards/index.ts';
 import { type AppendOutcome, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
-import { SentBatches } from './compat/streams_0_7.ts';
 import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
 import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, isShort } from './long_batch.ts';
@@ -74,7 +72,6 @@ export class Router {
   readonly #clock: Clock;
   readonly #splitter = new BatchSplitter();
   readonly #cutter = new BatchCutter();
-  readonly #sent: SentBatches;
   /** Caches the shard of each target's label set. */
   #shardOf = new WeakMap<Labels, number>();
   /** The shard count that the cache is valid for. */
@@ -88,7 +85,6 @@ export class Router {
     hosted: HostedShards,
     peers: PeerChannel,
     clock: Clock,
-    random: Random,
     select: SelectFromCluster,
     minInSync = 1,
     log: Logger = silentLogger,
@@ -122,7 +118,6 @@ export class Router {
       senders: this.senders,
       totals: earlier,
     });
-    this.#sent = new SentBatches(random.below(2 ** 32), clock);
   }
 
   /** Whether this worker owns the shard. */
@@ -286,7 +281,6 @@ export class Router {
     attempts: Attempts,
   ): Promise<PartOutcome> {
     const { forwarded } = clientOf(origin);
-    let wasUnknown = false;
     for (;;) {
       let reason: string;
       try {
@@ -306,16 +300,11 @@ export class Router {
           encoded: undefined,
         };
         return await (this.isOwn(shard)
-          ? this.#writeHere(write, origin, attempts)
+          ? this.#writeHere(write, attempts)
           : this.#writeRemote(write, origin, attempts));
       } catch (error) {
         if (!isTransient(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, origin))
           throw error;
-        // The next attempt includes the series' labels.
-        if (!wasUnknown && isUnknownStream(error)) {
-          wasUnknown = true;
-          continue;
-        }
         // Only the worker that the client waits for knows whether the samples are still wanted. Late metadata does no harm.
         if (forwarded !== undefined && batch.refs.length > 0) throw error;
         if (!isReturned(error)) attempts.mayBeStored = true;
@@ -332,10 +321,9 @@ export class Router {
     return Math.max(attemptDeadlineMs, Math.round(untilMs - this.#clock.monotonicMs()));
   }
 
-  async #writeHere(write: Write, origin: WriteOrigin, attempts: Attempts): Promise<PartOutcome> {
-    const { id = origin, lingeredMs = 0 } = clientOf(origin).request ?? {};
+  async #writeHere(write: Write, attempts: Attempts): Promise<PartOutcome> {
     try {
-      const appended = this.own.append(write, { request: id, lingeredMs }, this.#deadlineOf(attempts));
+      const appended = this.own.append(write, this.#deadlineOf(attempts));
       return await this.owners.whileOwner([write.fence.shard], this.#view.self, appended);
     } catch (error) {
       if (!isReturned(error)) attempts.isHeld = true;
@@ -344,7 +332,7 @@ export class Router {
   }
 
   async #writeRemote(write: Write, origin: WriteOrigin, attempts: Attempts): Promise<AppendOutcome> {
-    const { request, forwarded } = clientOf(origin);
+    const { forwarded } = clientOf(origin);
     // The owner's quorum fence would only see this worker, and not the one that acknowledges the write.
     if (forwarded?.hasQuorum === true && !this.#view.hasQuorum)
       throw new CodedError(actorErrorCodes.unavailable, `${this.#view.self} has no quorum`);
@@ -355,9 +343,7 @@ export class Router {
     } = write;
     const { owner = '' } = this.#view.table.shards[shard] ?? {};
     const { isAcknowledged = false, isMerged = false } = writeKinds[kind];
-    const { bytes, stream } = this.#view.hasVersion('0.8')
-      ? { bytes: encodeSentBatch(write, request), stream: 0 }
-      : this.#sent.encode(shard, write.batch, write.isRepeated, kind);
+    const bytes = encodeSentBatch(write);
     const sent = {
       shard,
       batch: isMerged ? compressSamples(bytes) : bytes,
@@ -369,13 +355,11 @@ export class Router {
         dropsDeleted(write) || kind === 'held' || forwarded !== undefined ? lastDeletion : undefined,
       isAcknowledged,
     };
-    try {
-      const appended = this.#peers.append(owner, sent, this.#deadlineOf(attempts));
-      return await this.owners.whileOwner([shard], owner, appended);
-    } catch (error) {
-      this.#sent.end(shard, stream);
-      throw error;
-    }
+    return this.owners.whileOwner(
+      [shard],
+      owner,
+      this.#peers.append(owner, sent, this.#deadlineOf(attempts)),
+    );
   }
 }
 
@@ -400,10 +384,6 @@ const finalCodes: readonly string[] = [
 /** Ownership and reachability errors are transient; store errors and bugs are not. */
 function isTransient(error: unknown): boolean {
   return error instanceof CodedError && !finalCodes.includes(error.code);
-}
-
-function isUnknownStream(error: unknown): boolean {
-  return error instanceof CodedError && error.code === actorErrorCodes.unknownStream;
 }
 
 /** Whether the shard's actor certainly did not take the batch. After any other error it still may. */

@@ -27,13 +27,13 @@ function owner(budgetBytes = 1e6) {
     const known = [...(batch.storeRefs ?? [])];
     assert.deepEqual([...batch.series].map(String), [...sent.series].map(String));
     batch.storeRefs?.set(batch.values.map((n) => (n === 9 ? -1 : 10 * n)));
-    stored(0);
+    stored();
     return known;
   };
   return { clock, refs, receive };
 }
 
-test('a batch arrives with its kind, its request, and only the series that it uses', () => {
+test('a batch arrives with its kind, and only the series that it uses', () => {
   const exemplar = { labels: Labels.fromRecord({ trace: 'a' }), value: 1, timestampMs: 5 };
   const metadata = [{ metric: 'm', type: 'gauge', unit: '', help: 'Help.' }];
   const sent = {
@@ -43,10 +43,9 @@ test('a batch arrives with its kind, its request, and only the series that it us
     exemplars: [{ ref: 3, ...exemplar }],
     metadata,
   };
-  const request = { id: 2 ** 33, lingeredMs: 70 };
-  const bytes = encodeSentBatch({ batch: sent, kind: 'redundantClient', isRepeated: true }, request);
+  const bytes = encodeSentBatch({ batch: sent, kind: 'redundantClient', isRepeated: true });
   const { batch, ...rest } = decodeSentBatch(0, bytes, owner().refs);
-  assert.partialDeepStrictEqual(rest, { kind: 'redundantClient', isRepeated: true, request });
+  assert.partialDeepStrictEqual(rest, { kind: 'redundantClient', isRepeated: true });
   assert.deepEqual([...batch.series], [3, 1, 4].map(labelsOf));
   assert.deepEqual([...batch.refs, ...batch.values], [0, 1, 0, 1, 2, 3]);
   assert.deepEqual([batch.exemplars, batch.metadata], [[{ ref: 2, ...exemplar }], metadata]);

@@ -2,21 +2,25 @@
  * Decoded batches on their way to a shard's owner in another worker or node: rule results, spread targets, handoffs, and
  * pushed series whose shard was not known before they were decoded. A batch stands alone, so the sender remembers nothing:
  *
- *     4 · kind (text) · is repeated (u8) · request ID (varint) · ms lingered (varint) · labels (block) · WAL record
+ *     4 · kind (text) · is repeated (u8) · two unused varints · labels (block) · WAL record
  *
  * The labels are a snappy block that has one block for each series. The record numbers the series in that order, from 1.
  */
-import { ByteReader, ByteWriter, snappyCompress, snappyUncompress } from '../../lib/base/index.ts';
+import {
+  ByteFormatError,
+  ByteReader,
+  ByteWriter,
+  snappyCompress,
+  snappyUncompress,
+} from '../../lib/base/index.ts';
 import { type Labels, type WriteBatch, writeLabels } from '../../lib/model/index.ts';
-import { type ClientRequest, type Write, type WriteKind, writeKinds } from '../shards/index.ts';
+import { type Write, type WriteKind, writeKinds } from '../shards/index.ts';
 import { readBatchRecord, writeBatchRecord } from '../tsdb/index.ts';
 import type { SeriesRefs } from './series_refs.ts';
 
 const version = 4;
 const labelBytesMax = 1 << 30;
 const keptBytesMax = 4 << 20;
-
-export const isSentBatch = (bytes: Uint8Array): boolean => bytes[0] === version;
 
 const newWriters = () => ({
   batch: new ByteWriter(),
@@ -29,10 +33,11 @@ const newWriters = () => ({
 let writers = newWriters();
 
 /** The bytes are valid until the next call. Throws StoreError (`bad_batch`) for a batch that no store would accept. */
-export function encodeSentBatch(
-  { batch, kind, isRepeated }: Pick<Write, 'batch' | 'kind' | 'isRepeated'>,
-  request?: ClientRequest,
-): Uint8Array<ArrayBuffer> {
+export function encodeSentBatch({
+  batch,
+  kind,
+  isRepeated,
+}: Pick<Write, 'batch' | 'kind' | 'isRepeated'>): Uint8Array<ArrayBuffer> {
   const { batch: into, record, labels, series } = writers;
   for (const writer of [into, record, labels]) writer.reset();
   for (const place of writeBatchRecord(record, batch)) {
@@ -43,8 +48,8 @@ export function encodeSentBatch(
   into.u8(version);
   into.text(kind);
   into.u8(Number(isRepeated));
-  into.varint(request?.id ?? 0);
-  into.varint(request?.lingeredMs ?? 0);
+  into.varint(0);
+  into.varint(0);
   into.block(snappyCompress(written(labels)));
   into.raw(written(record));
   if (labels.length + record.length > keptBytesMax) writers = newWriters();
@@ -55,25 +60,23 @@ const written = ({ bytes, length }: ByteWriter): Uint8Array<ArrayBuffer> => byte
 
 export interface ReceivedBatch extends Pick<Write, 'kind' | 'isRepeated' | 'encoded'> {
   readonly batch: WriteBatch;
-  readonly request?: ClientRequest | undefined;
-  /** Call it once the shard has stored the batch, with the number of samples that a limit has refused. */
-  readonly stored: (limited: number) => void;
+  /** Call it once the shard has stored the batch. */
+  readonly stored: () => void;
 }
 
 /** Throws if the bytes are not from `encodeSentBatch`. */
 export function decodeSentBatch(shard: number, bytes: Uint8Array, refs: SeriesRefs): ReceivedBatch {
   const reader = new ByteReader(bytes);
-  reader.u8();
+  if (reader.u8() !== version) throw new ByteFormatError('unknown version of a batch');
   const sentKind = reader.text() as WriteKind;
   const isRepeated = reader.u8() === 1;
-  const id = reader.varint();
-  const lingeredMs = reader.varint();
+  reader.varint();
+  reader.varint();
   const found = refs.find(shard, snappyUncompress(reader.block(), labelBytesMax));
   const { batch, encoded, release } = readBatchRecord(reader.raw(reader.remaining), found);
   return {
     kind: withoutWait[sentKind] ?? sentKind,
     isRepeated,
-    request: id === 0 ? undefined : { id, lingeredMs },
     batch,
     encoded,
     stored: () => {

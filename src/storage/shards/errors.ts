@@ -11,8 +11,6 @@ export const actorErrorCodes = {
   tooManyQueries: 'too_many_queries',
   /** A message names a shard that this cluster does not have. */
   unknownShard: 'unknown_shard',
-  /** A batch names series by numbers that the receiver has not heard of: it is sent again with their labels. */
-  unknownStream: 'unknown_stream',
   /** This node has no such section in its configuration. */
   notConfigured: 'not_configured',
 } as const;

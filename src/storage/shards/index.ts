@@ -92,7 +92,6 @@ export {
 } from './write_fence.ts';
 export {
   type ClientOrigin,
-  type ClientRequest,
   type WriteKind,
   type WriteOrigin,
   writeKinds,

@@ -10,12 +10,7 @@ import type {
 import type { SeriesScope } from '../../lib/model/index.ts';
 import type { BlockedQuery } from '../policy/index.ts';
 
-interface PushedRequest extends WriteRules {
-  /** Its sender does nothing but wait for the response, so it must not linger. */
-  readonly isSequential?: boolean;
-}
-
-export interface RemoteWriteRequest extends PushedRequest {
+export interface RemoteWriteRequest extends WriteRules {
   /** As it came: a snappy block. */
   readonly body: Uint8Array;
   /** 1: `prometheus.WriteRequest`, 2: `io.prometheus.write.v2.Request`. */
@@ -37,11 +32,9 @@ export interface RemoteWriteOutcome {
   /** OTLP data points that were dropped without failing the request. */
   readonly dropped?: { readonly points: number; readonly reason: string };
   readonly relabeled?: Relabeled;
-  /** How long it waited to share messages with other requests. */
-  readonly lingeredMs?: number;
 }
 
-export interface OtlpRequest extends PushedRequest {
+export interface OtlpRequest extends WriteRules {
   readonly body: OtlpBody;
   readonly rules: OtlpRules;
 }

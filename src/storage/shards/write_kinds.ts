@@ -1,16 +1,7 @@
 /** The kinds of write, and how the owner treats each. */
 
-/** A remote write or OTLP request, as all workers that store a part of it know it. */
-export interface ClientRequest {
-  /** Tells concurrent requests apart. */
-  readonly id: number;
-  /** How much of its time to wait for other requests is used up. */
-  readonly lingeredMs: number;
-}
-
 export interface ClientOrigin {
   readonly kind: 'client' | 'redundantClient';
-  readonly request?: ClientRequest;
   /** The view of the worker that the request entered, if that is another one. The write then gets one attempt. */
   readonly forwarded?: { readonly lastDeletion: number; readonly hasQuorum: boolean };
   /** Set if another worker has made an attempt: none starts after this, on the monotonic clock. */

@@ -24,7 +24,6 @@ export {
 } from './block/limits.ts';
 export type { BucketBlock } from './block/read/bucket_blocks.ts';
 export type { Cardinality, NamedCount } from './cardinality.ts';
-export { SentRecords } from './compat/sent_records_0_7.ts';
 export {
   addDigests,
   addSamples,

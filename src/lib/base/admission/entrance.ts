@@ -27,11 +27,6 @@ export interface Ticket {
   leave(): void;
 }
 
-interface TimedTicket extends Ticket {
-  /** The work has waited so long by choice, which says nothing about the load. */
-  excuse(lingeredMs: number): void;
-}
-
 export interface EntranceObserver {
   entered(work: Work, waitedMs: number): void;
   /** Called every second for the first work of each flow, if that has waited for a second. */
@@ -65,7 +60,7 @@ export class OverloadError extends CodedError {
 interface Waiter {
   readonly work: Work;
   readonly sinceMs: number;
-  readonly admit: (ticket: TimedTicket) => void;
+  readonly admit: (ticket: Ticket) => void;
 }
 
 interface Flow {
@@ -124,7 +119,7 @@ export class Entrance {
   }
 
   /** Undefined if the work would have to wait. */
-  tryEnter(work: Work): TimedTicket | undefined {
+  tryEnter(work: Work): Ticket | undefined {
     const flow = this.#flowOf(work);
     if (flow.waiters.size > 0 || !this.#hasEntryFor(work)) return undefined;
     const part = this.#roomFor(flow, work.cost, this.#queued.size === 0);
@@ -149,7 +144,7 @@ export class Entrance {
     work: Work,
     waitMaxMs: number,
     signal: AbortSignal | undefined,
-    run: (ticket: TimedTicket) => Promise<T>,
+    run: (ticket: Ticket) => Promise<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
     const ticket = this.tryEnter(work) ?? (await this.#wait(work, waitMaxMs, signal));
@@ -160,13 +155,13 @@ export class Entrance {
     }
   }
 
-  #wait(work: Work, waitMaxMs: number, signal: AbortSignal | undefined): Promise<TimedTicket> {
+  #wait(work: Work, waitMaxMs: number, signal: AbortSignal | undefined): Promise<Ticket> {
     const { clock, observer } = this.#options;
     if (!this.#countWaiter(work, 1)) {
       observer?.refused(work);
       return Promise.reject(new OverloadError('full'));
     }
-    const { promise, resolve, reject } = Promise.withResolvers<TimedTicket>();
+    const { promise, resolve, reject } = Promise.withResolvers<Ticket>();
     const [flow, sinceMs] = [this.#flowOf(work), clock.monotonicMs()];
     const dequeue = (): void => {
       timer?.cancel();
@@ -186,7 +181,7 @@ export class Entrance {
       giveUp(new OverloadError('late'));
     };
     const timer = Number.isFinite(waitMaxMs) ? clock.after(waitMaxMs, onLate) : undefined;
-    const admit = (ticket: TimedTicket): void => {
+    const admit = (ticket: Ticket): void => {
       dequeue();
       observer?.entered(work, clock.monotonicMs() - sinceMs);
       resolve(ticket);
@@ -279,9 +274,9 @@ export class Entrance {
     this.#options.capacity.rest?.();
   }
 
-  #ticket(flow: Flow, work: Work, firstPart: 'main' | 'reserve'): TimedTicket {
+  #ticket(flow: Flow, work: Work, firstPart: 'main' | 'reserve'): Ticket {
     const { clock, capacity, stalledMs, entriesMax } = this.#options;
-    let enteredMs = clock.monotonicMs();
+    const enteredMs = clock.monotonicMs();
     let part = firstPart;
     let { cost } = work;
     let counted = 0;
@@ -293,7 +288,7 @@ export class Entrance {
       flow.held += sign * counted;
       flow.entries += sign;
     };
-    const ticket: TimedTicket = {
+    const ticket: Ticket = {
       grow: (total) => {
         if (hasLeft || total <= cost) return true;
         count(-1);
@@ -308,9 +303,6 @@ export class Entrance {
         cost = total;
         count(1);
         this.#admit();
-      },
-      excuse: (lingeredMs) => {
-        enteredMs += lingeredMs;
       },
       leave: () => {
         if (hasLeft) return;

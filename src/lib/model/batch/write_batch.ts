@@ -33,9 +33,6 @@ export function withStartZeros(batch: WriteBatch, zerosAt: readonly number[]): W
 /** Metadata under a name with this prefix is a shard's internal state, such as a remote write position. */
 export const notePrefix = '\0';
 
-/** In `storeRefs`, an unknown reference that the sender will not remember. */
-export const uncachedStoreRef: number = -(2 ** 31);
-
 export interface WriteBatch {
   readonly series: LabelSets;
   /** Index into `series`, one per sample. */
@@ -52,8 +49,8 @@ export interface WriteBatch {
   readonly metadata?: readonly BatchMetadata[];
   /**
    * The store's references, one per series, -1 where unknown. They are read and written by a store in the same
-   * thread, and never encoded. Other negative values identify a series on a stream to another store. Keep this array
-   * with `series`, so that the next batch of the same series needs no lookup.
+   * thread, and never encoded. Keep this array with `series`,
+   * so that the next batch of the same series needs no lookup.
    */
   readonly storeRefs?: Int32Array;
 }

@@ -17,7 +17,7 @@ export const messageTypes = {
 export const requestKinds = {
   /** To a worker: batches for the shards that it owns. */
   appends: 'appends',
-  /** To a worker: an undecoded part of a client's request. Requires cluster version 0.8. */
+  /** To a worker: an undecoded part of a client's request. */
   write: 'write',
   /** To a worker: WAL records and blocks for replicas. */
   replicate: 'replicate',

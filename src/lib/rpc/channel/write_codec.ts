@@ -98,11 +98,9 @@ interface AppendOutcome {
   firstError?: string;
   /** The node that responds to a client needs them to tell which samples were refused. */
   verdicts?: Uint8Array;
-  /** Requires cluster version 0.8. */
-  lingeredMs?: number;
 }
 
-const resultKinds = { skipped: 0, outcome: 1, failure: 2, lingered: 3 } as const;
+const resultKinds = { skipped: 0, outcome: 1, failure: 2 } as const;
 const resultsWriter = new ByteWriter();
 
 /** One result for each batch of the request. The value is undefined for a batch of another worker. */
@@ -119,9 +117,8 @@ export function encodeAppendResults(
       into.text(message);
     } else if (result.value === undefined) into.u8(resultKinds.skipped);
     else {
-      const { verdicts, lingeredMs } = result.value;
-      into.u8(lingeredMs === undefined ? resultKinds.outcome : resultKinds.lingered);
-      if (lingeredMs !== undefined) into.varint(lingeredMs);
+      const { verdicts } = result.value;
+      into.u8(resultKinds.outcome);
       writeOutcome(into, result.value);
       if (verdicts === undefined) into.varint(0);
       else into.block(verdicts);
@@ -141,8 +138,6 @@ export function decodeAppendResults(
       for (let part = 0; part < count; part++) {
         const kind = reader.u8();
         if (kind === resultKinds.outcome) results[part] = readOutcome(reader);
-        else if (kind === resultKinds.lingered)
-          results[part] = { lingeredMs: reader.varint(), ...readOutcome(reader) };
         else if (kind === resultKinds.failure)
           results[part] = new TransportError(reader.text(), reader.text());
         else if (kind !== resultKinds.skipped) throw new ByteFormatError(`unknown kind of result ${kind}`);

@@ -41,9 +41,9 @@ export class PartWriter {
 
   /** Serves a `write` request. Rejects with CodedError if its sender should plan the part again. */
   async serve({ payload, lastDeletion = 0, hasQuorum = false }: ChannelRequest): Promise<Uint8Array> {
-    const { sender, request, body } = decodePart(payload);
+    const { sender, body } = decodePart(payload);
     if (isOtlp(sender.rules)) await this.decoders.loadOtlp();
-    const origin = { request, forwarded: { lastDeletion, hasQuorum } };
+    const origin = { forwarded: { lastDeletion, hasQuorum } };
     return encodeTally(await this.write(sender, uncompressWrite(body, partBytesMax), origin));
   }
 
@@ -53,9 +53,9 @@ export class PartWriter {
   }
 
   /** For a part that its worker may not have stored. The router follows each of its shards until `untilMs`. */
-  async repeat({ sender, request, body }: ForwardedPart, untilMs: number): Promise<WriteTally> {
+  async repeat({ sender, body }: ForwardedPart, untilMs: number): Promise<WriteTally> {
     const decode = (): Decoding => this.decoders.decodeUncached(sender, uncompressWrite(body, partBytesMax));
-    const tally = await this.#store(sender, decode, { request, untilMs });
+    const tally = await this.#store(sender, decode, { untilMs });
     // Exemplars that the first attempt has stored would now look out of order.
     return {
       ...tally,

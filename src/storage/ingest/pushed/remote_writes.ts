@@ -11,15 +11,7 @@ import {
   type RemoteWriteMetrics,
   uncompressWrite,
 } from '../../../formats/remote/index.ts';
-import {
-  type Clock,
-  CodedError,
-  errorText,
-  type Logger,
-  type Random,
-  snappyCompress,
-  snappySize,
-} from '../../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, type Logger, snappyCompress } from '../../../lib/base/index.ts';
 import type {
   ClusterView,
   OtlpRequest,
@@ -28,18 +20,12 @@ import type {
   RemoteWriteRequest,
 } from '../../shards/index.ts';
 import { type Router, routeDeadlineMs } from '../router.ts';
-import { lingerMaxMs, type RoundWrite, WriteRounds } from '../write_rounds.ts';
 import { requestBytesMax, type SenderRules } from './decoders.ts';
 import { decodeTally, encodePart, type ForwardedPart } from './part_codec.ts';
 import { canPlaceAsSent, type Destination, PartPlacement } from './part_placement.ts';
 import type { PartWriter } from './part_writer.ts';
 import { emptyTally, responseOf, sumOf, type WriteTally } from './write_tally.ts';
 
-/** The samples in so many uncompressed bytes cost about as much as the packet that carries them. */
-const packetWorthBytes = 32 << 10;
-/** The owners have the rest of the time to gather what all nodes send at a tick. */
-const tickMs = lingerMaxMs - 40;
-const roundBytesMax = 4 << 20;
 /** The owner gets the time to report that its own deadline has passed. */
 const forwardDeadlineMs = routeDeadlineMs + 3_000;
 
@@ -50,55 +36,32 @@ export interface RemoteWritesDeps {
   readonly partWriter: PartWriter;
   readonly metrics: RemoteWriteMetrics;
   readonly clock: Clock;
-  readonly random: Random;
   readonly log: Logger;
 }
 
 interface Received {
   readonly rules: SenderRules;
-  readonly isSequential: boolean;
-  /** Uncompressed. */
-  readonly size: number;
   /** The request as protobuf, which the next request may overwrite. Throws RemoteRequestError, as does `cut`. */
   readonly read: () => Uint8Array;
   readonly cut: (bytes: Uint8Array, choice: PartChoice) => Parts;
 }
 
-interface Waiting extends RoundWrite {
-  readonly request: Received;
-}
-
 export class RemoteWrites {
   readonly #deps: RemoteWritesDeps;
-  readonly #rounds: WriteRounds<Waiting, WriteTally>;
-  #lastId: number;
-  /** On other nodes. */
-  #remoteWorkers = 0;
   #ownsAll = false;
 
   constructor(deps: RemoteWritesDeps) {
-    const { view, clock, random } = deps;
     this.#deps = deps;
-    this.#lastId = random.below(2 ** 32);
-    this.#rounds = new WriteRounds(clock, {
-      run: (waiting, lingered) =>
-        Promise.all(waiting.map(({ request }, at) => this.#route(request, lingered[at] ?? 0))),
-      tickMs,
-      waitMaxMs: (bytes) => (this.#fillsPackets(bytes) ? 0 : tickMs),
-      sizeMax: roundBytesMax,
-    });
     this.#followView();
-    view.onUpdate(() => this.#followView());
+    deps.view.onUpdate(() => this.#followView());
   }
 
   /** Never rejects because of the request's content. */
-  async write({ body, isSequential = false, ...rules }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
+  async write({ body, ...rules }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const { metrics } = this.#deps;
     const cut = rules.protocol === 1 ? cutWrite : cutWrite2;
-    const tally = await this.#enter({
+    const tally = await this.#route({
       rules,
-      isSequential,
-      size: snappySize(body),
       read: () => uncompressWrite(body, requestBytesMax),
       cut,
     }).catch(unreadable);
@@ -110,14 +73,11 @@ export class RemoteWrites {
    * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
    * retry for ever.
    */
-  async writeOtlp({ body, isSequential = false, ...rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
+  async writeOtlp({ body, ...rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
     const { partWriter, log } = this.#deps;
     const { readOtlpBody, cutOtlp } = await partWriter.decoders.loadOtlp();
     const tally = await readOtlpBody(body).then(
-      (bytes) =>
-        this.#enter({ rules, isSequential, size: bytes.length, read: () => bytes, cut: cutOtlp }).catch(
-          unreadable,
-        ),
+      (bytes) => this.#route({ rules, read: () => bytes, cut: cutOtlp }).catch(unreadable),
       (error: unknown): WriteTally => ({ ...emptyTally, decodeError: errorText(error) }),
     );
     if (tally.untranslated !== undefined) {
@@ -138,41 +98,22 @@ export class RemoteWrites {
   #followView(): void {
     const { view, router } = this.#deps;
     this.#ownsAll = view.table.shards.every((_, shard) => router.isOwn(shard));
-    this.#remoteWorkers = view.live
-      .filter((node) => node !== view.self)
-      .reduce((sum, node) => sum + new Set(view.listenersOf(node)?.ports ?? [0]).size, 0);
   }
 
-  #fillsPackets(bytes: number): boolean {
-    return bytes >= this.#remoteWorkers * packetWorthBytes;
-  }
-
-  #enter(request: Received): Promise<WriteTally> {
-    // A request that need not wait still joins an open round, and so ends it, or it would overtake earlier samples of its series.
-    if (this.#fillsPackets(request.size) && !this.#rounds.isGathering) return this.#route(request, 0);
-    return this.#rounds.add(
-      request,
-      { request, lingeredMs: request.isSequential ? lingerMaxMs : 0 },
-      request.size,
-    );
-  }
-
-  async #route({ rules, isSequential, read, cut }: Received, lingeredMs: number): Promise<WriteTally> {
+  async #route({ rules, read, cut }: Received): Promise<WriteTally> {
     const { view, router, peers, partWriter } = this.#deps;
     const sender = { rules, key: JSON.stringify(rules) };
-    const request = { id: ++this.#lastId, lingeredMs: isSequential ? lingerMaxMs : lingeredMs };
-    if (this.#ownsAll || !view.hasVersion('0.8') || !canPlaceAsSent(rules))
-      return withLingering(await partWriter.write(sender, read(), { request }), lingeredMs);
+    if (this.#ownsAll || !canPlaceAsSent(rules)) return partWriter.write(sender, read(), {});
     const placement = new PartPlacement(view.table, rules, (owner, shard) =>
       router.isOwn(shard) ? undefined : peers.workerOf(owner, shard),
     );
     const tallies = Array.from(cut(read(), placement), ([part, bytes]) => {
       const destination = placement.destinations.get(part);
       return destination === undefined
-        ? partWriter.write(sender, bytes, { request })
-        : this.#forward(destination, { sender, request, body: snappyCompress(bytes) });
+        ? partWriter.write(sender, bytes, {})
+        : this.#forward(destination, { sender, body: snappyCompress(bytes) });
     });
-    return withLingering((await Promise.all(tallies)).reduce(sumOf), lingeredMs);
+    return (await Promise.all(tallies)).reduce(sumOf);
   }
 
   async #forward({ owner, shards }: Destination, part: ForwardedPart): Promise<WriteTally> {
@@ -193,11 +134,6 @@ export class RemoteWrites {
     }
   }
 }
-
-const withLingering = (tally: WriteTally, lingeredMs: number): WriteTally => ({
-  ...tally,
-  lingeredMs: lingeredMs + tally.lingeredMs,
-});
 
 function unreadable(error: unknown): WriteTally {
   if (!(error instanceof RemoteRequestError)) throw error;

@@ -18,8 +18,6 @@ export interface WriteTally {
   readonly refused: number;
   /** Of these, the ones that the decoder refused. */
   readonly rejected: number;
-  /** The longest wait for other requests. */
-  readonly lingeredMs: number;
   // The first error of each kind, in the order in which they are worth reporting. That of a limit names its remedy.
   readonly unavailableError?: string | undefined;
   readonly decodeError?: string | undefined;
@@ -39,7 +37,6 @@ export const emptyTally: WriteTally = {
   exemplarsOutOfOrder: 0,
   refused: 0,
   rejected: 0,
-  lingeredMs: 0,
 };
 
 export function tallyOf(
@@ -57,7 +54,6 @@ export function tallyOf(
     exemplarsOutOfOrder: outcome.exemplarsOutOfOrder,
     refused,
     rejected,
-    lingeredMs: outcome.lingeredMs ?? 0,
     unavailableError: unavailable > 0 ? unavailableReason : undefined,
     decodeError: firstError,
     limitError: outcome.limited > 0 ? storeError : undefined,
@@ -74,7 +70,6 @@ export function sumOf(a: WriteTally, b: WriteTally): WriteTally {
     exemplarsOutOfOrder: a.exemplarsOutOfOrder + b.exemplarsOutOfOrder,
     refused: a.refused + b.refused,
     rejected: a.rejected + b.rejected,
-    lingeredMs: Math.max(a.lingeredMs, b.lingeredMs),
     unavailableError: a.unavailableError ?? b.unavailableError,
     decodeError: a.decodeError ?? b.decodeError,
     limitError: a.limitError ?? b.limitError,
@@ -101,8 +96,8 @@ function sumOfRelabeled(a: Relabeled | undefined, b: Relabeled | undefined): Rel
 
 /** The sender retries samples that were unavailable, and drops those that were refused. Only remote write 2.0 reports exemplars. */
 export function responseOf(tally: WriteTally, reportsExemplars: boolean): RemoteWriteOutcome {
-  const { samplesWritten, histogramsWritten, exemplarsWritten, lingeredMs, relabeled, untranslated } = tally;
-  const written = { samplesWritten, histogramsWritten, ...(lingeredMs > 0 && { lingeredMs }) };
+  const { samplesWritten, histogramsWritten, exemplarsWritten, relabeled, untranslated } = tally;
+  const written = { samplesWritten, histogramsWritten };
   if (tally.unavailableError !== undefined)
     return { status: 503, message: tally.unavailableError, ...written, exemplarsWritten: 0, refused: 0 };
   const dropped = sumOfPoints(untranslated, tally.overtaken);

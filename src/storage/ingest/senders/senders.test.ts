@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { singleEntry } from '../../../cluster/index.ts';
-import { type Logger, seededRandom } from '../../../lib/base/index.ts';
+import type { Logger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import {
   FloatHistogram,
@@ -65,7 +65,7 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
   const select = async () => ({ series: [], isIncomplete: false });
   const node = (id: string) => {
     const view = new ClusterView(id, 1, clock);
-    return { view, router: new Router(view, hosted, peers, clock, seededRandom(1), select, 1, log) };
+    return { view, router: new Router(view, hosted, peers, clock, select, 1, log) };
   };
   const [n1, n2] = [node('n1'), node('n2')];
   const received: ReceivedWrites = new ReceivedWrites(n2.view, n2.router, clock);

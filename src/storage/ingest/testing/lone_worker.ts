@@ -1,6 +1,6 @@
 /** The entry for requests of a worker that owns every shard, and hands its batches to `ingest`. */
 import { createRemoteWriteMetrics } from '../../../formats/remote/index.ts';
-import { type Clock, Registry, seededRandom, silentLogger, systemClock } from '../../../lib/base/index.ts';
+import { type Clock, Registry, silentLogger, systemClock } from '../../../lib/base/index.ts';
 import { ClusterView, type PeerChannel } from '../../shards/index.ts';
 import { OwnerWatch } from '../owner_watch.ts';
 import { PartWriter } from '../pushed/part_writer.ts';
@@ -15,7 +15,6 @@ export function loneWorker(ingest: Router['ingest'], clock: Clock = systemClock)
     partWriter: new PartWriter(deps),
     peers: {} as PeerChannel,
     metrics: createRemoteWriteMetrics(new Registry()),
-    random: seededRandom(1),
     log: silentLogger,
   });
 }

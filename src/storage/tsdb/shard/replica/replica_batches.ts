@@ -21,8 +21,6 @@ export class ReplicaBatches {
   #series: LabelSets = new FirstLabelSets(this.#labelSets, 0);
   #storeRefs = new Int32Array(64).fill(unknown);
   #quietRecords = 0;
-  /** A sender defines a series that it has not cached under a new ID each time. */
-  idCount = 0;
 
   /** All series that the stream has defined, about 60 bytes each. A new stream defines only the active ones. */
   get seriesCount(): number {
@@ -62,7 +60,6 @@ export class ReplicaBatches {
       if (known !== unknown) throw refusal(`series ${id} was another one before`);
       this.#places.set(id, place);
       added.push(id);
-      this.idCount++;
     }
     this.#grow(this.#labelSets.size);
   }

@@ -59,31 +59,6 @@ async function packetsIn(cluster: VirtualCluster, durationMs: number) {
   );
 }
 
-for (const instances of [1, 8]) {
-  test(`ten times as many writes of ${instances} instances take at most three times the messages`, async (t) => {
-    const packetsAt = (perSecond: number) =>
-      run({}, async (cluster) => {
-        const endMs = nowMs(cluster) + 9_000;
-        const writes: Promise<{ status: number }>[] = [];
-        const send = async (node: VirtualNode) => {
-          for (; nowMs(cluster) < endMs; await cluster.pause(cluster.world.between(0, 2_000 / perSecond))) {
-            const series = seriesOf(range(instances).map((i) => (writes.length * instances + i) % 4_001));
-            writes.push(write(node, series, nowMs(cluster)));
-          }
-        };
-        const counted = cluster.pause(6_000).then(() => packetsIn(cluster, 3_000));
-        await Promise.all(cluster.nodes.map(send));
-        assert.ok((await Promise.all(writes)).every(({ status }) => status === 204));
-        assert.equal(await queried(cluster, 'sum(count_over_time(m[1m]))'), writes.length * instances);
-        return counted;
-      });
-    const few = await packetsAt(10);
-    const many = await packetsAt(100);
-    t.diagnostic(`${few} and ${many} packets`);
-    assert.ok(few > 0 && many <= 3 * few, `${few} and ${many} packets`);
-  });
-}
-
 test('ten times as many rule evaluations take at most three times the messages', async (t) => {
   const packetsAt = (perSecond: number) =>
     run({ alertmanager: '{ route: { receiver: none }, receivers: [{ name: none }] }' }, async (cluster) => {
@@ -180,18 +155,4 @@ test('a sender that sends one request after another does not wait for the reques
     for (; nowMs(cluster) < endMs && requests < 100; requests++)
       await write(cluster.node('node-1'), seriesOf(range(10)), nowMs(cluster));
     assert.equal(requests, 100);
-  }));
-
-test('a large request does not overtake a small one that lingers', () =>
-  run({}, async (cluster) => {
-    const node = cluster.node('node-1');
-    await Promise.all(range(3).map((i) => write(node, seriesOf([i]), nowMs(cluster))));
-    const small = write(node, seriesOf([0]), nowMs(cluster));
-    await cluster.pause(10);
-    const large = write(
-      node,
-      [...seriesOf([0]), ...seriesOf(range(200), { long: 'x'.repeat(1_000) })],
-      nowMs(cluster),
-    );
-    assert.deepEqual([(await small).status, (await large).status], [204, 204]);
   }));
