@@ -79,12 +79,11 @@ test('a fragment is not evaluated where neither the head nor a block in its reac
   await store.append(builder.finish(), { epoch: 1, nowMs });
   const clock = new VirtualClock();
   const limits = { samplesMax: 1e6, timeoutMs: 300, lookbackMs: 300_000 };
-  const isEvaluated = async (expr: string, isUpgraded = true) => {
+  const isEvaluated = async (expr: string) => {
     const view = {
       table: { version: 1 },
       isAt: () => true,
       checkFresh: () => {},
-      hasVersion: () => isUpgraded,
     } as never;
     const deps = { engine: new Engine({ limits, clock }), clock, log: silentLogger, view };
     const executions = new Executions({ ...deps, open: () => viewOf([store], clock) });
@@ -114,5 +113,4 @@ test('a fragment is not evaluated where neither the head nor a block in its reac
     `sum(old @ ${originMs / 1000})`,
   ])
     assert.equal(await isEvaluated(expr), true, expr);
-  assert.equal(await isEvaluated('sum(none)', false), true);
 });

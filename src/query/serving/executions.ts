@@ -96,9 +96,8 @@ export class Executions {
         timer = clock.after(askedMs, stop);
       },
       shards: own,
-      // A coordinator of release 0.7.0 needs a partial aggregate from every worker.
       lacks: (matchers: readonly Matcher[], fromMs: number, toMs: number): boolean =>
-        view.hasVersion('0.8') && open(shards).lacks(matchers, fromMs, toMs),
+        open(shards).lacks(matchers, fromMs, toMs),
       shardOf: (series: Labels, labels: readonly string[]) => {
         // All shards must check by the same rules, which a newer table may have changed.
         isBehind ||= splits > 0 && labels.length === 0 && askedVersion > view.table.version && view.hasQuorum;

@@ -112,7 +112,6 @@ export class SizeReporter {
   async #report(): Promise<boolean> {
     const { members, raft, nodeId } = this.#deps.cluster;
     const forgotten = members.committed().flatMap(({ id, status }) => (status === 'forgotten' ? id : []));
-    if (!members.hasVersion('0.8')) return true;
     const report = raft.leader() === undefined ? undefined : await this.measure();
     if (report === undefined || this.#isStopped) return false;
     const committed = sizeReportsIn(raft.keyed('size').entries());

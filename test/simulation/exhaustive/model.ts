@@ -3,7 +3,7 @@
  * machine, the Raft state machine, placement, verification and the choice of readers. The model supplies what they leave to
  * their callers: a set of samples per node, and the delivery of messages. Writes without a quorum are not modelled.
  */
-import { version06 } from '../../../src/cluster/control/cluster_version.ts';
+import { version07 } from '../../../src/cluster/control/cluster_version.ts';
 import type { ControlCommand } from '../../../src/cluster/control/commands.ts';
 import { ControlState } from '../../../src/cluster/control/control_state.ts';
 import { type ShardEntry, type ShardTable, shardsRelyingOn } from '../../../src/cluster/ring/shard_table.ts';
@@ -77,7 +77,8 @@ export type Action = readonly [
   cost?: Exclude<keyof Bounds, 'trustsOnTimeout'>,
 ];
 
-const control = Object.assign(new ControlState(), { version: version06 });
+// The model has no clock, so it leaves out the start times of handoffs, which version 0.7 added.
+const control = Object.assign(new ControlState(), { version: version07 - 1 });
 const placements = new Map<string, ShardTable>();
 const record = { bytes: new Uint8Array(), lastDeletion: 0 };
 const stampsOf = ({ disk }: Node) =>
