@@ -331,7 +331,6 @@ test('a refused group changes nothing, and the response says why', async (contex
     [group('g', { labels: { a: 'x'.repeat(140_000) } }), /^400 the group is larger than/],
   ];
   for (const [text, expected] of cases) assert.match(await api.send('shop POST /n', text), expected);
-  assert.match(await api.send('root POST /n', group('h'), { 'sec-fetch-site': 'cross-site' }), /^403/);
   assert.deepEqual(api.state.snapshot(), before);
   assert.match(
     await (await new Api().start(context, false)).send('root GET'),

@@ -159,7 +159,7 @@ export const webFlags: FlagsOf<WebFlags> = {
   webCorsOrigin: {
     name: 'web.cors.origin',
     group: 'Web',
-    help: 'Fully anchored regular expression for allowed CORS origins of the Prometheus API.',
+    help: 'Fully anchored regular expression for the origins of web pages that may read the Prometheus API. If it is given, they may also make changes through the Alertmanager API.',
     value: 'regex',
     initial: '.*',
     parse: pattern,

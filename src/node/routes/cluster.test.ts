@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fastify from 'fastify';
 import { ProposalError, proposalErrorCodes, setMaintenance } from '../../cluster/index.ts';
-import { clusterActions } from '../../server/api/index.ts';
 import { prometheusServer } from '../../server/api/testing/fake_backend.ts';
 import { clusterRoutes } from './cluster.ts';
 
@@ -37,35 +35,6 @@ test('GET /api/v1/cluster answers success', async () => {
   const { statusCode, body, headers } = await app.inject('/api/v1/cluster');
   assert.equal(`${statusCode} ${body}`, '200 {"status":"success","data":{"name":"c","leader":null}}');
   assert.deepEqual([headers['content-type'], headers['vary']], ['application/json', 'Origin']);
-});
-
-test('cluster changes are refused for other origins, and accepted from the UI and from other clients', async () => {
-  let changes = 0;
-  const node = fakeNode(() => changes++);
-  const app = fastify().register(async (api) => clusterRoutes(api, node), { prefix: '/p/api/v1' });
-  const cases = [
-    [{}, 204],
-    [{ origin: 'http://node:9090' }, 204],
-    [{ origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }, 204],
-    [{ origin: 'http://proxy.test', 'x-forwarded-host': 'proxy.test:80' }, 204],
-    [{ origin: 'http://other.test' }, 403],
-    [{ origin: 'http://node:3000' }, 403],
-    [{ origin: 'null' }, 403],
-    [{ 'sec-fetch-site': 'same-site' }, 403],
-    [{ 'sec-fetch-site': 'cross-site' }, 403],
-  ] as const;
-  for (const action of clusterActions) {
-    for (const [given, status] of cases) {
-      changes = 0;
-      const headers = { host: 'node:9090', ...given };
-      const { statusCode } = await app.inject({
-        method: 'POST',
-        url: `/p/api/v1/cluster/${action}?id=a`,
-        headers,
-      });
-      assert.deepEqual([statusCode, changes], [status, status === 204 ? 1 : 0], JSON.stringify(given));
-    }
-  }
 });
 
 test('cluster changes are passed on, and refusals and missing IDs are reported', async () => {

@@ -12,7 +12,6 @@ import {
 } from '../../lib/model/index.ts';
 import {
   ApiError,
-  assertSameOrigin,
   auditNotes,
   clusterActions,
   type GapView,
@@ -60,9 +59,6 @@ function maintenanceMs(text: string): number {
 
 /** Changes return 204 once the Raft group has committed them, and 400 if it refused. */
 export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
-  app.addHook('onRequest', async (request) => {
-    if (request.routeOptions.url?.startsWith(`${app.prefix}/cluster/`) === true) assertSameOrigin(request);
-  });
   app.get('/cluster', needs.fullViewer, async (_request, reply) =>
     sendData(reply, await started(node).status.view()),
   );

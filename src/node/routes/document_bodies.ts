@@ -1,7 +1,7 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import { ConfigError } from '../../lib/config/index.ts';
-import { ApiError, assertSameOrigin, documentStatus } from '../../server/api/index.ts';
+import { ApiError, documentStatus } from '../../server/api/index.ts';
 
 interface Options {
   readonly bytesMax: number;
@@ -26,8 +26,7 @@ export function acceptDocuments(api: FastifyInstance, { bytesMax, tooLarge, refu
     if (status === 413) throw new ApiError('bad_data', tooLarge);
     throw status === 403 || status === 412 ? new ApiError('bad_data', errorText(error), { status }) : error;
   });
-  api.addHook('onRequest', async (request) => {
-    assertSameOrigin(request);
+  api.addHook('onRequest', async () => {
     if (refusal !== undefined) throw new CodedError('forbidden', refusal);
   });
 }

@@ -10,7 +10,6 @@ import {
 import { isSubscope } from '../../lib/model/index.ts';
 import {
   ApiError,
-  assertSameOrigin,
   auditNotes,
   needs,
   Params,
@@ -36,7 +35,6 @@ export function usageRoutes(app: FastifyInstance, node: NodeApi): void {
     await sendResponse(reply, replyOf(data, [...groups.warnings, ...callers.warnings]));
   });
   app.post('/admin/queries/cancel', needs.admin('cancel_query'), async (request, reply) => {
-    assertSameOrigin(request);
     if (!node.flags.webEnableAdminApi && node.flags.webAccessFile === '') {
       const message = 'admin APIs disabled; start the node with --web.enable-admin-api or --web.access.file';
       throw new ApiError('unavailable', message, { status: 500 });

@@ -12,6 +12,7 @@ import {
   type PushgatewayApiOptions,
   prometheusApi,
   pushgatewayApi,
+  refuseCrossOriginChanges,
 } from '../../server/api/index.ts';
 import {
   type HttpListener,
@@ -131,13 +132,19 @@ export class HttpServer {
     address: string,
     mount: (app: FastifyInstance) => Promise<void>,
   ): Promise<void> {
-    const { flags } = this.#node;
+    const { flags, clock, log } = this.#node;
+    // The flag's default, every origin, is for reading only.
+    const trusted = flags.givenNames.has('web.cors.origin')
+      ? AnchoredRegex.compile(flags.webCorsOrigin)
+      : undefined;
     const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
     const options = { flag, settings: this.#web, limits, hasAccessControl: flags.webAccessFile !== '' };
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
       controlAccess(app, this.#control);
+      // After access control, so that the audit log names the user whose login a page tried to use.
+      refuseCrossOriginChanges(app, { trusted, clock, log });
       limitRequests(app, flags.webMaxConnections, refusalReporter(this.#node));
-      admitRequests(app, this.#node.entrances, this.#node.clock);
+      admitRequests(app, this.#node.entrances, clock);
       return mount(app);
     };
     this.#listeners.push(await listen(address, mountGuarded, options));

@@ -1,15 +1,7 @@
 /** Applies the access file and the tenant headers to every request of a listener, and audits changes. */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError } from '../../lib/base/index.ts';
-import {
-  auditNotes,
-  grantPermit,
-  isSameOrigin,
-  Params,
-  plainError,
-  type Role,
-  type RouteAccess,
-} from '../api/index.ts';
+import { auditNotes, grantPermit, Params, plainError, type RouteAccess } from '../api/index.ts';
 import { type Access, anonymousName } from './access_file.ts';
 import type { AuditLog } from './audit_log.ts';
 import type { Authenticator, Caller } from './authenticator.ts';
@@ -41,10 +33,7 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
     if (request.is404 || role === 'anyone' || isOpen) return undefined;
     try {
       const caller = access && (await control.authenticator.caller(access, request));
-      if (caller !== undefined) {
-        callers.set(request, caller);
-        assertIntended(request, caller, role);
-      }
+      if (caller !== undefined) callers.set(request, caller);
       const user = caller ?? everybody;
       const acting = team === undefined ? user : actingFor(user, access, team);
       grantPermit(request, permitFor(acting, { role, ...route }, tenancyOf(request, acting, control)));
@@ -72,13 +61,6 @@ function namedTeam(request: FastifyRequest): string | undefined {
   const parameter = Params.of(request).text('team');
   const isId = parameter?.includes(':') && request.routeOptions.url?.includes('/api/v1/alerts');
   return (isId ? undefined : parameter) ?? (request.headers['x-torchring-team']?.toString() || undefined);
-}
-
-/** Another site can make a browser send its cookie, certificate or password, but must not change anything with it. */
-function assertIntended(request: FastifyRequest, { credential }: Caller, role: Role): void {
-  const isAmbient = credential !== 'bearer' && credential !== 'none';
-  if (isAmbient && role !== 'viewer' && request.method !== 'GET' && !isSameOrigin(request))
-    throw new Denial(403, 'cross-origin browser requests cannot make changes');
 }
 
 /** Rethrows anything but a Denial. */

@@ -1,16 +1,7 @@
 /** `/api/v1/access`: logging in and out, the present user, and the audit log. Served beside every copy of the UI. */
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { scopeText } from '../../lib/model/index.ts';
-import {
-  isSameOrigin,
-  needs,
-  Params,
-  parseForm,
-  plainError,
-  plainErrorHandler,
-  roles,
-  sendData,
-} from '../api/index.ts';
+import { needs, Params, parseForm, plainError, plainErrorHandler, roles, sendData } from '../api/index.ts';
 import { type AccessControl, sendDenial } from './access_control.ts';
 import type { Access } from './access_file.ts';
 import { originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
@@ -44,10 +35,8 @@ export const accessRoutes: FastifyPluginAsync<AccessRoutesOptions> = async (app,
   app.setErrorHandler((error, request, reply) =>
     error instanceof Denial ? sendDenial(reply, error, control) : plainErrorHandler(error, request, reply),
   );
-  app.addHook('onRequest', async (request, reply) => {
+  app.addHook('onRequest', async (_request, reply) => {
     reply.header('cache-control', 'no-store');
-    if (request.method === 'POST' && !isSameOrigin(request))
-      throw new Denial(403, 'cross-origin browser requests cannot log in or out');
   });
   app.get('/session', needs.nothing, async (request, reply) =>
     sendData(reply, await sessionView(control, request)),

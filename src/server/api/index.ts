@@ -55,7 +55,7 @@ export type {
 } from './capacity_view.ts';
 export { clientKinds } from './client_kinds.ts';
 export { sendParts } from './compression.ts';
-export { assertSameOrigin, isSameOrigin } from './cross_origin.ts';
+export { refuseCrossOriginChanges } from './cross_origin.ts';
 export { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from './documents.ts';
 export { ApiError } from './errors.ts';
 export { parseForm } from './form.ts';

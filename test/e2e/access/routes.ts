@@ -1,5 +1,6 @@
 /** Lists the routes of all of a node's HTTP listeners, with the access that each declares. */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { AddressInfo } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { Registry, silentLogger, systemClock } from '../../../src/lib/base/index.ts';
 import { resolveNodeFlags } from '../../../src/node/index.ts';
@@ -15,25 +16,35 @@ export interface DeclaredRoute {
   readonly isRefusal: boolean;
 }
 
-export async function declaredRoutes(): Promise<DeclaredRoute[]> {
+export interface Listeners {
+  readonly routes: DeclaredRoute[];
+  readonly portOf: (route: DeclaredRoute) => number;
+  readonly close: () => Promise<void>;
+}
+
+/** The real listeners and hooks, without a node or an access file behind them. Every handler responds 204. */
+export async function startListeners(variables: Record<string, string> = {}): Promise<Listeners> {
   const routes: DeclaredRoute[] = [];
+  const apps = new Map<DeclaredRoute['listener'], FastifyInstance>();
   const listeners: DeclaredRoute['listener'][] = ['main', 'alertmanager', 'pushgateway'];
   const onServer = (message: unknown): void => {
     const listener = listeners.shift() ?? 'main';
-    (message as { fastify: FastifyInstance }).fastify.addHook(
-      'onRoute',
-      ({ method, url, config, onRequest }) => {
-        const isRefusal = config?.access?.role === 'anyone' && onRequest !== undefined;
-        for (const one of [method].flat())
-          routes.push({ listener, method: one, url, access: config?.access, isRefusal });
-      },
-    );
+    const app = (message as { fastify: FastifyInstance }).fastify;
+    apps.set(listener, app);
+    app.addHook('onRoute', (route) => {
+      const { method, url, config, onRequest } = route;
+      const isRefusal = config?.access?.role === 'anyone' && onRequest !== undefined;
+      for (const one of [method].flat())
+        routes.push({ listener, method: one, url, access: config?.access, isRefusal });
+      route.handler = (_request, reply) => reply.code(204).send();
+    });
   };
   const environment = {
     TORCHRING_WEB_LISTEN_ADDRESS: '127.0.0.1:0',
     TORCHRING_ALERTMANAGER_LISTEN_ADDRESS: '127.0.0.1:0',
     TORCHRING_PUSHGATEWAY_LISTEN_ADDRESS: '127.0.0.1:0',
     TORCHRING_WEB_ENABLE_PUSHGATEWAY: 'true',
+    ...variables,
   };
   const context = {
     flags: resolveNodeFlags(new Map(), environment, () => true),
@@ -44,15 +55,23 @@ export async function declaredRoutes(): Promise<DeclaredRoute[]> {
     registry: new Registry(),
   };
   subscribe('fastify.initialization', onServer);
-  const server = new HttpServer(context as never, new WebSettings('', silentLogger), {} as never);
+  const control = { access: () => undefined };
+  const server = new HttpServer(context as never, new WebSettings('', silentLogger), control as never);
   await server.start();
   unsubscribe('fastify.initialization', onServer);
-  await server.close();
+  const portOf = ({ listener }: DeclaredRoute): number =>
+    ((apps.get(listener) as FastifyInstance).server.address() as AddressInfo).port;
+  return { routes, portOf, close: () => server.close() };
+}
+
+export async function declaredRoutes(): Promise<DeclaredRoute[]> {
+  const { routes, close } = await startListeners();
+  await close();
   return routes;
 }
 
 /** Without the routes that only refuse a method, and the methods that carry no data. */
-export const servingRoutes = async (): Promise<DeclaredRoute[]> =>
-  (await declaredRoutes()).filter(
-    ({ method, isRefusal }) => !isRefusal && /^(GET|POST|PUT|DELETE)$/.test(method),
-  );
+export const isServing = ({ method, isRefusal }: DeclaredRoute): boolean =>
+  !isRefusal && /^(GET|POST|PUT|DELETE)$/.test(method);
+
+export const servingRoutes = async (): Promise<DeclaredRoute[]> => (await declaredRoutes()).filter(isServing);

@@ -13,7 +13,7 @@ const executablePath = ['chromium', 'chromium-browser', 'google-chrome']
 /** The reason to skip browser tests, or false. */
 export const withoutBrowser: string | false = executablePath === undefined && 'chromium is not on PATH';
 
-export function launchBrowser(): Promise<Browser> {
+export function launchBrowser(moreArgs: readonly string[] = []): Promise<Browser> {
   if (executablePath === undefined) throw new Error('chromium is not on PATH');
   if (!existsSync(new URL('../../../dist/ui/index.html', import.meta.url)))
     throw new Error('the web UI is not built: run "npm run build:ui"');
@@ -24,6 +24,7 @@ export function launchBrowser(): Promise<Browser> {
     '--disable-background-networking',
     '--disable-component-update',
     '--disable-sync',
+    ...moreArgs,
   ];
   return chromium.launch({ executablePath, args });
 }

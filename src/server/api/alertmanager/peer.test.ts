@@ -57,7 +57,7 @@ const requests: RawRequest[] = [
     ['OPTIONS', '/-/ready'],
   ].map(([method = '', path = '']) => ({ method, path })),
   { path: '/api/v2/alerts', headers: { Origin: 'http://x' } },
-  ...['POST', 'DELETE'].map((asked) => ({
+  ...['POST', 'PUT'].map((asked) => ({
     method: 'OPTIONS',
     path: '/api/v2/alerts',
     headers: { Origin: 'http://x', 'Access-Control-Request-Method': asked },

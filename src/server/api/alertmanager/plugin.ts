@@ -32,9 +32,12 @@ export interface AlertmanagerApiOptions {
   readonly metrics?: () => Promise<{ readonly contentType: string; readonly body: string }>;
 }
 
-const preflightMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'POST']);
+const preflightMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'POST', 'DELETE']);
 
-/** Every origin may read; a browser's preflight is answered before routing looks at the method. */
+/**
+ * Every origin may read, without the user's login. A preflight is answered before routing looks at the method; that of
+ * a change gets here only from an origin that `refuseCrossOriginChanges` trusts.
+ */
 async function allowEveryOrigin(
   request: FastifyRequest,
   reply: FastifyReply,
@@ -49,6 +52,8 @@ async function allowEveryOrigin(
   reply.header('vary', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers');
   if (origin !== undefined && preflightMethods.has(asked)) {
     reply.headers({ 'access-control-allow-origin': '*', 'access-control-allow-methods': asked });
+    // A browser would reuse the headers that it was granted for a GET for a POST.
+    reply.header('access-control-max-age', '0');
     const { 'access-control-request-headers': headers } = request.headers;
     if (headers !== undefined) reply.header('access-control-allow-headers', headers);
   }

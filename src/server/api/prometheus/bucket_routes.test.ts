@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prometheusServer } from '../testing/fake_backend.ts';
 
-const post = (path: string, headers = {}) =>
-  ({ method: 'POST', url: `/api/v1/admin/bucket/${path}`, headers }) as const;
+const post = (path: string) => ({ method: 'POST', url: `/api/v1/admin/bucket/${path}` }) as const;
 
 test('a bucket is adopted only with confirm=true, and discard needs an object', async () => {
   const { app, calls } = await prometheusServer();
@@ -11,7 +10,6 @@ test('a bucket is adopted only with confirm=true, and discard needs an object', 
     assert.equal((await app.inject(post(path))).statusCode, 200, path);
   for (const path of ['adopt?confirm=maybe', 'discard', 'discard?object='])
     assert.equal((await app.inject(post(path))).statusCode, 400, path);
-  assert.equal((await app.inject(post('recall', { 'sec-fetch-site': 'cross-site' }))).statusCode, 403);
   assert.deepEqual(
     calls.flatMap(({ args }) => args),
     [

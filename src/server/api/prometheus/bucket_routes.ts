@@ -4,7 +4,6 @@ import type { FastifyInstance, FastifyRequest } from 'fastify';
 import type { BucketAction } from '../../../lib/model/index.ts';
 import { auditNotes, needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
-import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { clientSignal, sendData, sendResponse } from '../respond.ts';
@@ -21,7 +20,6 @@ export function registerBucketRoutes(
   });
   for (const type of ['adopt', 'recall', 'resume', 'discard'] as const) {
     app.post(`/admin/bucket/${type}`, needs.admin(`bucket_${type}`), async (request, reply) => {
-      assertSameOrigin(request);
       if (!isAdminEnabled) {
         const message = 'admin APIs disabled; start this node with --web.enable-admin-api';
         throw new ApiError('unavailable', message, { status: 500 });

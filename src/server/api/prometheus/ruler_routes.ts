@@ -3,7 +3,6 @@ import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest 
 import { type Clock, CodedError, errorText, Pace } from '../../../lib/base/index.ts';
 import { ConfigError } from '../../../lib/config/index.ts';
 import { needs, permitOf } from '../access.ts';
-import { assertSameOrigin } from '../cross_origin.ts';
 import { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from '../documents.ts';
 import { ApiError } from '../errors.ts';
 import { plainError, statusOf } from '../refusals.ts';
@@ -43,8 +42,7 @@ export const rulerRoutes: FastifyPluginAsync<RulerOptions> = async (app, options
     done(null, body),
   );
   app.setErrorHandler((error, _request, reply) => sendFailure(reply, error));
-  app.addHook('onRequest', async (request) => {
-    assertSameOrigin(request);
+  app.addHook('onRequest', async () => {
     // Not 404, which clients take for an empty list.
     if (!options.isEnabled)
       throw new CodedError(

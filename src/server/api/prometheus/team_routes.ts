@@ -4,7 +4,6 @@ import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { ConfigError, decode, decodeYaml } from '../../../lib/config/index.ts';
 import type { RuleAuthor } from '../../../lib/model/index.ts';
 import { auditNotes, needs } from '../access.ts';
-import { assertSameOrigin } from '../cross_origin.ts';
 import { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from '../documents.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
@@ -87,8 +86,7 @@ export const teamRoutes: FastifyPluginAsync<TeamOptions> = async (app, options) 
       ? plainError(reply, 400, `the configuration and its templates are larger than ${bodyBytesMax} bytes`)
       : plainError(reply, error instanceof ConfigError ? 400 : documentStatus(error), errorText(error)),
   );
-  app.addHook('onRequest', async (request) => {
-    assertSameOrigin(request);
+  app.addHook('onRequest', async () => {
     if (!options.isEnabled)
       throw new CodedError(
         'forbidden',

@@ -3,7 +3,6 @@
 import type { FastifyInstance } from 'fastify';
 import { auditNotes, needs } from '../access.ts';
 import { queuedAs } from '../admission.ts';
-import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import type { AdminOptions } from './admin_routes.ts';
 
@@ -20,8 +19,7 @@ export async function registerTransferRoute(
 ): Promise<void> {
   if (transfer === undefined) return;
   await app.register(async (route) => {
-    route.addHook('onRequest', async (request) => {
-      assertSameOrigin(request);
+    route.addHook('onRequest', async () => {
       const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
       if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
     });

@@ -6,7 +6,6 @@ import { errorText } from '../../../lib/base/index.ts';
 import { needs, type Permit, permitOf } from '../access.ts';
 import { queuedAs } from '../admission.ts';
 import { sendParts } from '../compression.ts';
-import { assertSameOrigin } from '../cross_origin.ts';
 import { ApiError } from '../errors.ts';
 import { plainError, plainRefusal, refuseOtherMethods } from '../refusals.ts';
 import { retryAfterSeconds } from '../retry_times.ts';
@@ -130,7 +129,6 @@ export const pushgatewayApi: FastifyPluginAsync<PushgatewayApiOptions> = async (
   );
   app.setErrorHandler((error, _request, reply) => sendError(error, reply, bodyBytesMax));
   app.setNotFoundHandler((_request, reply) => notFound(reply));
-  app.addHook('onRequest', async (request) => assertSameOrigin(request));
   app.addHook('onResponse', async ({ method }, { statusCode }) => options.countResponse(method, statusCode));
   const refuseTheRest = refuseOtherMethods(app, plainRefusal);
   registerChanges(app, options);
