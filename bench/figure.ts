@@ -14,6 +14,11 @@ export interface Figure {
   /** The baseline that the figure is compared with, and its value in the same unit. */
   readonly peer?: string;
   readonly peerValue?: number;
+  /** What the comparison with the baseline shows. */
+  readonly verdict?: string;
 }
 
 export type Bench = () => AsyncIterable<Figure>;
+
+export const progress = (text: string): void =>
+  void process.stderr.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);

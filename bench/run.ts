@@ -28,8 +28,8 @@ function listBenches(): string[] {
 }
 
 function jsonLine(figure: Figure): string {
-  const { bench, value, unit, peer, peerValue } = figure;
-  return JSON.stringify({ bench, figure: figure.figure, value, unit, peer, peerValue });
+  const { bench, value, unit, peer, peerValue, verdict } = figure;
+  return JSON.stringify({ bench, figure: figure.figure, value, unit, peer, peerValue, verdict });
 }
 
 function tableLine(figure: Figure): string {
@@ -38,7 +38,9 @@ function tableLine(figure: Figure): string {
       ? ''
       : `   ${figure.peer}: ${figure.peerValue?.toLocaleString('en') ?? 'not measured'}`;
   const value = figure.value.toLocaleString('en', { maximumFractionDigits: 3 });
-  return `  ${figure.figure.padEnd(48)} ${value.padStart(16)} ${figure.unit}${peer}`;
+  const start = `  ${figure.figure.padEnd(48)} ${value.padStart(16)}`;
+  if (figure.verdict === undefined) return `${start} ${figure.unit}${peer}`;
+  return `${start} ${figure.unit.padEnd(10)}${peer.padEnd(22)} ${figure.verdict}`;
 }
 
 async function runBench(name: string, json: boolean): Promise<void> {

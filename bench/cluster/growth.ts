@@ -7,6 +7,7 @@
  */
 import { writeFile } from 'node:fs/promises';
 import type { Figure } from '../figure.ts';
+import { chosen } from '../peers/variables.ts';
 import { chartOf } from './support/growth/chart.ts';
 import { loads } from './support/growth/loads.ts';
 import { measure, type NodeCost, type Setup } from './support/growth/measure.ts';
@@ -27,20 +28,11 @@ const columns: readonly (readonly [field: keyof NodeCost, name: string, unit: st
   ['commits', 'commits', '/s'],
 ];
 
-function chosen<T>(all: Readonly<Record<string, T>>, variable: string): [string, T][] {
-  return (process.env[variable]?.split(',') ?? Object.keys(all)).map((name) => {
-    const found = all[name];
-    if (found === undefined)
-      throw new Error(`${variable}: "${name}" is none of ${Object.keys(all).join(', ')}`);
-    return [name, found];
-  });
-}
-
 export default async function* growth(): AsyncGenerator<Figure> {
   const curves = new Map<string, Map<number, number>>();
-  for (const [name, load] of chosen(loads, 'TORCHRING_BENCH_ROWS')) {
+  for (const [name, load] of chosen(loads, 'ROWS')) {
     const busiest = new Map<number, number>();
-    for (const [cluster, setup] of chosen(setups, 'TORCHRING_BENCH_ONLY')) {
+    for (const [cluster, setup] of chosen(setups, 'ONLY')) {
       const costs = await measure(load, setup);
       yield* figuresOf(`${name}, ${cluster}`, costs);
       if (setup.workers === 1 && setup.share === 1)

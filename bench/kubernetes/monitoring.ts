@@ -8,10 +8,11 @@ import { join, resolve } from 'node:path';
 import { stringify } from 'yaml';
 import { errorText } from '../../src/lib/base/index.ts';
 import { intervalMs as parseInterval } from '../../src/server/dashboards/index.ts';
-import type { Figure } from '../figure.ts';
+import { type Figure, progress } from '../figure.ts';
 import { hasRow } from '../peers/side_by_side.ts';
+import { numberIn, pathsIn, variable } from '../peers/variables.ts';
 import { chartOf, headlines } from './support/chart.ts';
-import { Data, progress, type Scenario } from './support/data.ts';
+import { Data, type Scenario } from './support/data.ts';
 import { serveTargets } from './support/exporters.ts';
 import { readDashboardQueries, readRuleGroups } from './support/inputs.ts';
 import { type Measurement, measure } from './support/measure.ts';
@@ -19,20 +20,6 @@ import { chosenPrograms, type Program, prometheus } from './support/programs.ts'
 import { intervalMs } from './support/series.ts';
 
 type Outcome = Measurement & { readonly comparison: Awaited<ReturnType<Data['compare']>> };
-
-const variable = (name: string): string | undefined => process.env[`TORCHRING_BENCH_${name}`];
-
-function pathsIn(name: string): string[] {
-  const text = variable(name);
-  if (!text) throw new Error(`Set TORCHRING_BENCH_${name} to files or directories; see bench/README.md`);
-  return text.split(',');
-}
-
-function numberIn(name: string, byDefault: number, min: number): number {
-  const value = Number(variable(name) ?? byDefault);
-  if (!(value >= min)) throw new Error(`TORCHRING_BENCH_${name} must be a number of at least ${min}`);
-  return value;
-}
 
 export default async function* monitoring(): AsyncGenerator<Figure> {
   const measuredMs = Math.round(numberIn('MINUTES', 3, 0.5) * 2) * intervalMs;

@@ -98,13 +98,13 @@ export async function sendInTurn<Body>(
   await Promise.all(sending);
 }
 
-/** One remote write request. Rejects unless it is taken. */
-const remoteWriteHeaders = {
+export const remoteWriteHeaders = {
   'content-encoding': 'snappy',
   'content-type': 'application/x-protobuf',
   'x-prometheus-remote-write-version': '0.1.0',
 };
 
+/** One remote write request. Rejects unless it is taken. */
 export async function send(
   url: string,
   body: Uint8Array<ArrayBuffer>,

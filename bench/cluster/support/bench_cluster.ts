@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePorts } from '../../../src/lib/base/testing/peer.ts';
 import type { ClusterOverview } from '../../../src/server/api/index.ts';
-import { portsPerNode, TestNode } from '../../../test/harness/node.ts';
+import { currentProgram, portsPerNode, TestNode } from '../../../test/harness/node.ts';
 import { joinFlags } from '../../../test/harness/nodes.ts';
 import { type PeerProcess, startMeasured } from '../../peers/process.ts';
 
@@ -24,6 +24,10 @@ export interface BenchClusterOptions {
   readonly flags?: readonly string[];
   /** The first prometheus.yml. By default nothing is scraped. */
   readonly config?: string;
+  /** The policy file's text. */
+  readonly policy?: string;
+  /** The `bin/torchring` of another release. */
+  readonly program?: string;
 }
 
 export class BenchCluster {
@@ -42,6 +46,7 @@ export class BenchCluster {
     const { directory, nodes } = options;
     await mkdir(directory, { recursive: true });
     await writeFile(configFileIn(directory), options.config ?? 'global: {}\n');
+    if (options.policy !== undefined) await writeFile(policyFileIn(directory), options.policy);
     const ports = await freePorts(nodes * portsPerNode);
     const starts = Array.from({ length: nodes }, (_, index) => startNode(index, ports, options));
     const started = await Promise.allSettled(starts);
@@ -73,6 +78,14 @@ export class BenchCluster {
 
   async stop(): Promise<void> {
     await Promise.all(this.nodes.map((node) => node.stop()));
+  }
+
+  get residentBytes(): number {
+    return this.nodes.reduce((sum, node) => sum + node.usage().residentBytes, 0);
+  }
+
+  async kill(): Promise<void> {
+    await Promise.all(this.nodes.map((node) => node.kill()));
   }
 
   /** Starts a node again that has ended. */
@@ -115,8 +128,9 @@ export async function untilSettled(
 export const nodeIdOf = (index: number): string => `node-${index + 1}`;
 
 const configFileIn = (directory: string): string => join(directory, 'prometheus.yml');
+const policyFileIn = (directory: string): string => join(directory, 'policy.yml');
 
-async function viewOf({ url }: PeerProcess): Promise<ClusterOverview | undefined> {
+export async function viewOf({ url }: PeerProcess): Promise<ClusterOverview | undefined> {
   const response = await fetch(`${url}/api/v1/cluster`);
   return ((await response.json()) as { readonly data?: ClusterOverview }).data;
 }
@@ -124,7 +138,16 @@ async function viewOf({ url }: PeerProcess): Promise<ClusterOverview | undefined
 function startNode(
   index: number,
   ports: readonly number[],
-  { directory, nodes, copies, shards, zones, flags: more = [] }: BenchClusterOptions,
+  {
+    directory,
+    nodes,
+    copies,
+    shards,
+    zones,
+    policy,
+    flags: more = [],
+    program = currentProgram,
+  }: BenchClusterOptions,
 ): Promise<PeerProcess> {
   const addresses = ports.filter((_, at) => at % portsPerNode === 2).map((port) => `127.0.0.1:${port}`);
   const flags = [
@@ -132,9 +155,10 @@ function startNode(
     `--cluster.replication-factor=${copies}`,
     ...(shards === undefined ? [] : [`--cluster.shards=${shards}`]),
     ...(zones === undefined ? [] : [`--node.zone=zone-${index % zones}`]),
+    ...(policy === undefined ? [] : [`--policy.file=${policyFileIn(directory)}`]),
     '--web.enable-lifecycle',
     ...more,
   ];
-  const spec = { name: nodeIdOf(index), flags, omit: ['workers'] } as const;
+  const spec = { name: nodeIdOf(index), flags, program, omit: ['workers'] } as const;
   return startMeasured(new TestNode(spec, directory, ports.slice(index * portsPerNode)));
 }

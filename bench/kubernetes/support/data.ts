@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../src/lib/base/index.ts';
 import { Labels, parseFloatText } from '../../../src/lib/model/index.ts';
+import { progress } from '../../figure.ts';
 import { send } from '../../peers/measure.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { clusterTargets, type Target } from './cluster.ts';
@@ -21,9 +22,6 @@ const idleMs = 5_000;
 const idleCpuShare = 0.03;
 const idleChecksMax = 120;
 const attemptsMax = 8;
-
-export const progress = (text: string): void =>
-  void process.stderr.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
 
 export interface Scenario {
   readonly scale: number;

@@ -109,7 +109,7 @@ interface Layout {
 const largeJob = 'kube-state-metrics';
 
 /** The scrape configurations, with `placement_labels` for the large job even while nothing is scraped. */
-function withPlacement(work: Work | undefined): object[] {
+export function withPlacement(work: Work | undefined): object[] {
   const jobs = work?.scrapeConfigs ?? [{ job_name: largeJob }];
   return jobs.map((job) => (job.job_name === largeJob ? { ...job, placement_labels: ['pod'] } : job));
 }
@@ -119,12 +119,11 @@ const torchring = (name: string, { nodes, workers, isSettled = false }: Layout):
   folder: nodes === 1 ? '1-node' : `${nodes}-nodes${isSettled ? '-settled' : ''}`,
   isPromql: true,
   async start(directory, work) {
-    const policy = join(directory, 'policy.yml');
-    await writeFile(policy, stringify({ spread_large_targets: work !== undefined }));
+    const policy = stringify({ spread_large_targets: work !== undefined });
     // More workers would add stores to the history that they share.
-    const flags = ['--query.cache-size=0', `--policy.file=${policy}`, `--workers=${work ? workers : 1}`];
+    const flags = ['--query.cache-size=0', `--workers=${work ? workers : 1}`];
     const config = configOf(work, isSettled ? withPlacement(work) : undefined);
-    const options = { directory, nodes, copies: Math.min(2, nodes), flags, config };
+    const options = { directory, nodes, copies: Math.min(2, nodes), flags, config, policy };
     return (await BenchCluster.start(options)).nodes;
   },
 });
