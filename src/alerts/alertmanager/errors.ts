@@ -29,6 +29,9 @@ export class LogFormatError extends CodedError {
   }
 }
 
+/** A service that asks for a longer wait must not hold back pages for it. */
+export const retryAfterMsMax = 60_000;
+
 /** A notification that was not delivered. */
 export class NotifyError extends CodedError {
   override readonly name = 'NotifyError';
@@ -48,7 +51,7 @@ export class NotifyError extends CodedError {
     super('notify_failed', message, options);
     this.reason = reason;
     this.retry = retry;
-    this.retryAfterMs = options?.retryAfterMs;
+    this.retryAfterMs = options?.retryAfterMs && Math.min(options.retryAfterMs, retryAfterMsMax);
     this.isUnanswered = options?.isUnanswered ?? false;
   }
 }

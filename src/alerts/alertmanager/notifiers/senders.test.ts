@@ -58,3 +58,16 @@ test('no further node sends what a peer got a redirect for', async () => {
   await assert.rejects(attempts.next(), /redirected/);
   assert.deepEqual(tried, [here, 'b']);
 });
+
+test('a node is blamed for getting no response, but not for the errors of a flaky receiver', () => {
+  const detourAfter = (error: NotifyError) => {
+    const senders = new Senders(() => ['b'], systemClock);
+    for (let i = 0; i < 2; i++) {
+      senders.failed(here, error, 10);
+      senders.delivered('b');
+    }
+    return senders.detour?.peer;
+  };
+  assert.equal(detourAfter(new NotifyError('other', true, 'refused', { isUnanswered: true })), 'b');
+  assert.equal(detourAfter(new NotifyError('serverError', true, '503')), undefined);
+});

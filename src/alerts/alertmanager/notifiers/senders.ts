@@ -91,9 +91,9 @@ export class Senders {
     if (node !== here) this.#failuresInRow = 0;
     else {
       this.#own = { atMs: nowMs, message: error.message };
-      // A rate limit says nothing about this node's route.
-      if (error.isUnanswered || error.reason === 'serverError')
-        this.#failuresInRow += tookMs >= listedFrom.tookMs ? listedFrom.failures : 1;
+      // A flaky receiver fails two attempts in a row by chance, so its errors say nothing about this node's route.
+      if (!error.isUnanswered) this.#failuresInRow = 0;
+      else this.#failuresInRow += tookMs >= listedFrom.tookMs ? listedFrom.failures : 1;
     }
     return true;
   }

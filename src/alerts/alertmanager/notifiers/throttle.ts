@@ -1,9 +1,7 @@
 /** The waits that services have asked one integration for. They hold for all its groups, and from one flush to the next. */
 import { urlOf } from '../../../lib/http/index.ts';
-import { NotifyError } from '../errors.ts';
+import { NotifyError, retryAfterMsMax } from '../errors.ts';
 
-/** A service that asks for more must not hold back pages for that long. */
-const waitMsMax = 15 * 60_000;
 const endpointsMax = 1_000;
 
 /** No request was made, because the wait is not over. */
@@ -28,7 +26,7 @@ export class Throttle {
 
   /** Begins the wait that came with a refusal. Returns the refusal with that wait. */
   hold(url: string, { reason, message }: NotifyError, askedMs: number, nowMs: number): NotifyError {
-    const retryAfterMs = Math.min(askedMs, waitMsMax);
+    const retryAfterMs = Math.min(askedMs, retryAfterMsMax);
     const text = `${message} (the service asks to wait; next attempt in ${Math.ceil(retryAfterMs / 1000)} s)`;
     const refusal = new NotifyError(reason, true, text, { retryAfterMs });
     for (const [endpoint, { untilMs }] of this.#waits)
