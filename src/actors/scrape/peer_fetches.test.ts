@@ -9,6 +9,7 @@ import { BodyRoom, createHttpClient, type HttpClient, ScrapeAdmission } from '..
 import { httpDefaults, scrapeConfig, targetAt } from '../../collect/scrape/testing/fixtures.ts';
 import { systemClock as clock } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
+import { fromJson, toJson } from '../../lib/calls/index.ts';
 import { ClusterView } from '../../storage/shards/index.ts';
 import { PeerFetches } from './peer_fetches.ts';
 import { ScrapePool } from './scrape_pool.ts';
@@ -16,11 +17,11 @@ import { ScrapePool } from './scrape_pool.ts';
 const text = 'm 1\n'.repeat(1_000);
 
 /** The server is the peer's proxy, or is what the target's name resolves to there. */
-async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease = '0.8.0') {
-  const seen = { requests: 0, connections: 0, sentBytes: 0 };
+async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease = '0.9.0') {
+  const seen = { requests: 0, connections: 0, sentBytes: 0, status: 200 };
   const server = createServer((_, response) => {
     seen.requests++;
-    response.setHeader('content-encoding', 'gzip').end(gzipSync(text));
+    response.writeHead(seen.status, { 'content-encoding': 'gzip' }).end(gzipSync(text));
   });
   server.on('connection', () => seen.connections++);
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -36,11 +37,13 @@ async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease
   const pool = new ScrapePool(config, client, new ScrapeAdmission(clock).ofJob('job'));
   const { signal } = new AbortController();
   const execute = async ({ payload }: { payload: Uint8Array }) => {
-    const understood =
-      peerRelease === '0.7.0'
-        ? Buffer.from(Buffer.from(payload).toString().replace('isConnectionTest', 'ignored'))
-        : payload;
-    const parts = await fetches.serve(understood, signal);
+    const parts = await fetches.serve(payload, signal);
+    const outcome = fromJson<object>(parts[0] as Uint8Array);
+    // Each release must work without the other's way of sending the status.
+    parts[0] = toJson({
+      ...outcome,
+      ...(peerRelease === '0.8.0' ? { status: undefined } : seen.status !== 200 && { message: '' }),
+    });
     seen.sentBytes = parts[1]?.length ?? 0;
     return parts;
   };
@@ -64,8 +67,7 @@ async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease
       signal,
     });
   const get = { url: '', headers: {}, timeoutMs: 60_000, bodyBytesMax: 0 };
-  const connect = async () =>
-    (await fetches.connect('b', 'test', targetAt('db.test:80', config), get)).bind(null, get);
+  const connect = () => fetches.connect('b', 'test', targetAt('db.test:80', config), get);
   return { seen, fetch, connect };
 }
 
@@ -86,15 +88,14 @@ test('a peer requests neither an unknown target nor a name that leads to its own
 test('a peer tests its route with a new connection, and sends no request on it', async (context) => {
   const { seen, fetch, connect } = await setUp(context, 'proxy');
   await fetch('db.test:80');
-  const send = await connect();
+  await connect();
   await until('a second connection', () => seen.connections === 2);
   assert.equal(seen.requests, 1);
-  assert.deepEqual([(await send()).body.length, seen.requests], [text.length, 2]);
 });
 
-test('the body that a peer of 0.7.0 fetches instead of testing its route is not requested again', async (context) => {
-  const { seen, connect } = await setUp(context, 'proxy', '0.7.0');
-  const send = await connect();
-  assert.equal(seen.requests, 1);
-  assert.deepEqual([(await send()).body.length, seen.requests], [text.length, 1]);
-});
+for (const release of ['0.8.0', '0.9.0'])
+  test(`the owner learns the HTTP status that a peer of ${release} got`, async (context) => {
+    const { seen, fetch } = await setUp(context, 'proxy', release);
+    seen.status = 403;
+    await assert.rejects(fetch('db.test:80'), { code: 'http_status', status: 403 });
+  });

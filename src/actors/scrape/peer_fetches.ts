@@ -5,7 +5,6 @@ import {
   type HttpResponse,
   headersOf,
   ScrapeError,
-  type ScrapeErrorCode,
   type Target,
   testConnection,
   unpackFetched,
@@ -16,7 +15,7 @@ import { isMachineLocal } from '../../lib/http/index.ts';
 import { fromFlat } from '../../lib/model/index.ts';
 import type { ClusterView, PeerChannel } from '../../storage/shards/index.ts';
 import { findTargetCall, nameOf, sharedHostOf, type TargetName } from '../discovery/target_names.ts';
-import { isEarlyFetch } from './compat/early_fetch.ts';
+import { statusFrom0_8 } from './compat/status_0_8.ts';
 import type { ScrapePool } from './scrape_pool.ts';
 
 export const fetchKind = 'fetch';
@@ -32,14 +31,11 @@ interface FetchRequest {
   readonly isConnectionTest?: boolean | undefined;
 }
 
-type FetchOutcome =
-  | Pick<HttpResponse, 'contentType' | 'encoding'>
-  | { readonly code: ScrapeErrorCode; readonly message: string; readonly isConnected: boolean };
+type FetchFailure = Pick<ScrapeError, 'code' | 'message' | 'status'> & { readonly isConnected: boolean };
+type FetchOutcome = Pick<HttpResponse, 'contentType' | 'encoding'> | FetchFailure;
 
-interface Fetched {
-  readonly outcome: FetchOutcome;
-  readonly body: Uint8Array;
-}
+const errorOf = ({ code, message, status = statusFrom0_8(message) }: FetchFailure): ScrapeError =>
+  new ScrapeError(code, message, { status });
 
 export interface FetchDeps {
   readonly peers: Pick<PeerChannel, 'execute'>;
@@ -87,24 +83,25 @@ export class PeerFetches {
 
   /** Rejects with a ScrapeError if the peer has tried the target, and with another error if it could not. */
   async fetch(nodeId: string, job: string, target: Target, get: HttpGet): Promise<HttpResponse> {
-    return this.#take(await this.#request(nodeId, job, target, get), get);
+    const [outcome, body] = await this.#request(nodeId, job, target, get);
+    if (!('code' in outcome) || outcome.isConnected) get.onConnect?.(undefined);
+    if ('code' in outcome) throw errorOf(outcome);
+    const { signal = new AbortController().signal } = get;
+    return unpackFetched({ ...outcome, body }, { ...get, signal }, this.#deps.room);
   }
 
-  /** Resolves when the peer has connected to the target, with a function that makes it fetch. Rejects as `fetch` does. */
-  async connect(
+  /** Resolves when the peer has connected to the target. Rejects as `fetch` does. */
+  async connect(nodeId: string, job: string, target: Target, test: HttpGet): Promise<void> {
+    const [outcome] = await this.#request(nodeId, job, target, { ...test, isConnectionTest: true });
+    if ('code' in outcome) throw errorOf(outcome);
+  }
+
+  async #request(
     nodeId: string,
     job: string,
     target: Target,
-    test: HttpGet,
-  ): Promise<(get: HttpGet) => Promise<HttpResponse>> {
-    const fetched = await this.#request(nodeId, job, target, { ...test, isConnectionTest: true });
-    const { outcome } = fetched;
-    if (isEarlyFetch(outcome)) return (get) => this.#take(fetched, get);
-    if ('code' in outcome) throw new ScrapeError(outcome.code, outcome.message);
-    return (get) => this.fetch(nodeId, job, target, get);
-  }
-
-  async #request(nodeId: string, job: string, target: Target, get: HttpGet): Promise<Fetched> {
+    get: HttpGet,
+  ): Promise<[FetchOutcome, Uint8Array]> {
     const { view, peers, clock } = this.#deps;
     const { timeoutMs, isConnectionTest, signal } = get;
     const shards = view.table.shards.length;
@@ -118,18 +115,11 @@ export class PeerFetches {
     signal?.addEventListener('abort', end);
     try {
       const [header = new Uint8Array(), body = new Uint8Array()] = await peers.execute(request, ended);
-      return { outcome: fromJson(header), body };
+      return [fromJson(header), body];
     } finally {
       timer.cancel();
       signal?.removeEventListener('abort', end);
     }
-  }
-
-  async #take({ outcome, body }: Fetched, get: HttpGet): Promise<HttpResponse> {
-    if (!('code' in outcome) || outcome.isConnected) get.onConnect?.(undefined);
-    if ('code' in outcome) throw new ScrapeError(outcome.code, outcome.message);
-    const { signal = new AbortController().signal } = get;
-    return unpackFetched({ ...outcome, body }, { ...get, signal }, this.#deps.room);
   }
 
   async serve(payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array[]> {
@@ -171,7 +161,8 @@ export class PeerFetches {
       const isReloaded = poolOf(name[0]) !== pool;
       if (isReloaded && isConnected) throw new CodedError('unavailable', `${view.self} has reloaded the job`);
       if (isReloaded) return this.serve(payload, signal);
-      return [toJson({ code: error.code, message: error.message, isConnected } satisfies FetchOutcome)];
+      const { code, message, status } = error;
+      return [toJson({ code, message, status, isConnected } satisfies FetchOutcome)];
     } finally {
       ticket.leave();
     }

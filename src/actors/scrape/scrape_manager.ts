@@ -91,6 +91,8 @@ interface RunningTarget {
   loop?: ScrapeLoop;
   /** Created with the loop, unless only this node may fetch the target. */
   route?: TargetRoute | undefined;
+  /** Set if the target came with its shard. Empty after a restart. */
+  readonly formerOwner: string | undefined;
   readonly status: TargetStatus;
   readonly refusal: string;
   readonly pool: ScrapePool;
@@ -342,7 +344,7 @@ export class ScrapeManager {
       }
       job.running.delete(key);
       if (isWanted) {
-        const running = this.#start(job.assigned, target, isLocal);
+        const running = this.#start(job.assigned, target, isLocal, known);
         job.running.set(key, running);
         running.actor.onStopped(() => this.#stopped(job, key, running));
         if (known === undefined) this.#catchUp(running);
@@ -376,7 +378,12 @@ export class ScrapeManager {
     );
   }
 
-  #start(assigned: AssignedTargets, target: Target, isLocal: boolean): RunningTarget {
+  #start(
+    assigned: AssignedTargets,
+    target: Target,
+    isLocal: boolean,
+    replaced?: RunningTarget,
+  ): RunningTarget {
     const { pool, refusal } = assigned;
     const { clock, system, staleness } = this.#deps;
     const { config } = pool;
@@ -394,6 +401,7 @@ export class ScrapeManager {
       shard,
       isLocal,
       loop,
+      fetcher: () => running.route?.pinned,
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
@@ -430,6 +438,11 @@ export class ScrapeManager {
       shard,
       lease,
       writers: () => this.#writersOf(running, describe()),
+      // A reload changes no owner, unless the target has not been scraped since it came.
+      formerOwner:
+        isNew || replaced?.status.lastScrapeMs
+          ? undefined
+          : (replaced?.formerOwner ?? this.#formerOwners.get(shard()) ?? ''),
       status,
       refusal,
       pool,
@@ -446,13 +459,18 @@ export class ScrapeManager {
     return former ? [own, former] : [own];
   }
 
-  #createRoute({ pool, target, writers }: RunningTarget): TargetRoute | undefined {
+  #createRoute({ pool, target, writers, lease, formerOwner }: RunningTarget): TargetRoute | undefined {
     const host = sharedHostOf(target);
     if (host === undefined) return undefined;
+    const [, listed] = writers();
     return new TargetRoute({
+      nodeId: this.#view.self,
       host,
+      intervalMs: target.intervalMs,
       seed: Number(BigInt.asUintN(16, target.labels.hash())),
-      isResumed: writers().length > 1,
+      formerOwner: listed && formerOwner,
+      pinned: listed?.fetcher,
+      onPinChange: lease.changed,
       client: pool.client,
       peers: () => this.fetches.peers,
       fetchAt: (peer, get) => this.fetches.fetch(peer, pool.config.jobName, target, get),

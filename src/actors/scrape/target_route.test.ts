@@ -4,7 +4,7 @@ import { type HttpGet, ScrapeError, testConnection } from '../../collect/scrape/
 import { delay, seededRandom } from '../../lib/base/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { RouteHints } from './route_hints.ts';
-import { TargetRoute } from './target_route.ts';
+import { type RouteDeps, TargetRoute } from './target_route.ts';
 
 /**
  * A number is the time that a response takes. `cut` drops packets, but leaves one connection open. `handshake` takes
@@ -24,7 +24,7 @@ type Behavior =
 type Behaviors = Record<string, Behavior>;
 
 /** `a` owns the target. */
-function routeOf(at: Behaviors, { host = '10.0.0.1', hints = new RouteHints(), isResumed = false } = {}) {
+function routeOf(at: Behaviors, deps: Partial<RouteDeps> = {}) {
   const { scheduler } = testWorld();
   const { clock } = scheduler;
   let senders = '';
@@ -39,28 +39,30 @@ function routeOf(at: Behaviors, { host = '10.0.0.1', hints = new RouteHints(), i
     if (behavior === 'dropped' || (behavior === 'cut' && isConnectionTest)) await wait(Infinity);
     if (behavior === 'handshake') await wait(3_000);
     onConnect?.(undefined);
-    if (behavior !== '407') senders += node;
+    senders += node;
     if (behavior === 'cut') {
       at[node] = 'dropped';
       await wait(Infinity);
     }
     if (typeof behavior === 'number') await wait(behavior);
     else if (behavior !== 'handshake')
-      throw new ScrapeError('http_status', `server returned HTTP status ${behavior}`);
+      throw new ScrapeError('http_status', behavior, { status: Number(behavior) });
     return { contentType: '', body: new Uint8Array() };
   };
   const clientOf = (node: string) => ({ get: (get: HttpGet) => fetchAt(node, get) });
   const route = new TargetRoute({
-    ...{ host, hints, isResumed, seed: 0, clock, fetchAt, client: clientOf('a') },
-    connectAt: (peer, get) => testConnection(clientOf(peer), get).then(() => clientOf(peer).get),
+    ...{ nodeId: 'a', host: '10.0.0.1', intervalMs: 15_000, seed: 0, clock, hints: new RouteHints() },
+    ...{ formerOwner: undefined, pinned: undefined, onPinChange: () => undefined },
+    client: clientOf('a'),
+    fetchAt,
+    connectAt: (peer, get) => testConnection(clientOf(peer), get),
     peers: () => Object.keys(at).slice(1),
+    ...deps,
   });
   const textOf = ({ code, message }: ScrapeError) =>
-    code === 'route_lost'
-      ? 'skipped'
-      : message.replace(/.*status /, '').replace(/.*deadline exceeded/, 'timeout');
+    code === 'route_lost' ? 'skipped' : message.replace(/.*deadline exceeded/, 'timeout');
   /** For each scrape, the nodes that sent a request, and the result. */
-  return async (count = 1) => {
+  const scrape = async (count = 1) => {
     const lines: string[] = [];
     while (lines.length < count) {
       senders = '';
@@ -75,6 +77,7 @@ function routeOf(at: Behaviors, { host = '10.0.0.1', hints = new RouteHints(), i
     }
     return lines;
   };
+  return Object.assign(scrape, { route });
 }
 
 test('whatever the routes do, a scrape sends at most one request, and a working route is found', async () => {
@@ -155,23 +158,48 @@ test('a machine that dies under an open connection is down at once', async () =>
 });
 
 test('a peer sends the next request after a 403, and after a 503 or a hanging proxy that lasts', async () => {
-  assert.deepEqual(await routeOf({ a: '407', b: 5 })(), ['b up']);
+  assert.deepEqual(await routeOf({ a: '407', b: 5 })(2), ['a 407', 'b up']);
   assert.deepEqual(await routeOf({ a: '403', b: '403', c: 5 })(3), ['a 403', 'b 403', 'c up']);
   assert.deepEqual(await routeOf({ a: '503', b: 5 })(3), ['a 503', 'a 503', 'b up']);
   assert.deepEqual(await routeOf({ a: Infinity, b: 5 })(3), ['a timeout', 'a timeout', 'b up']);
 });
 
+test('a peer that took over after failed requests stays, and gets no node blamed', async () => {
+  for (const failure of ['403', '503', Infinity] as const) {
+    const at: Behaviors = { a: failure, b: 5 };
+    const scrape = routeOf(at);
+    await scrape(3);
+    // A restart of the target must not send the next request back to a node that it denies.
+    Object.assign(at, { a: 'refused', b: 'refused' });
+    await scrape(2);
+    Object.assign(at, { a: failure, b: 5 });
+    assert.deepEqual(await scrape(300), Array(300).fill('b up'));
+    assert.deepEqual([scrape.route.pinned, scrape.route.detour?.isConfirmed], ['b', false]);
+    at['a'] = 5;
+    delete at['b'];
+    assert.deepEqual([await scrape(), scrape.route.pinned], [['a up'], undefined]);
+  }
+});
+
 test('a target that denies its new owner is not down, unless it denies all nodes', async () => {
-  const scrapes = await routeOf({ a: '403', b: '403', c: 5 }, { isResumed: true })(100);
-  assert.deepEqual(
-    scrapes.flatMap((line, i) => (line === 'c up' ? [] : `${i} ${line}`)),
-    ['0 a skipped', '1 b skipped', '10 a skipped', '43 a skipped'],
-  );
-  assert.deepEqual(await routeOf({ a: '403', b: '403' }, { isResumed: true })(3), [
-    'a skipped',
-    'b 403',
-    'a 403',
-  ]);
+  const at: Behaviors = { a: '403', b: '403', c: 5 };
+  assert.deepEqual(await routeOf(at, { formerOwner: '' })(3), ['a skipped', 'b skipped', 'c up']);
+  assert.deepEqual(await routeOf(at, { formerOwner: 'c' })(2), ['a skipped', 'c up']);
+  assert.deepEqual(await routeOf(at, { formerOwner: 'b', pinned: 'c' })(2), ['c up', 'c up']);
+  at['c'] = '403';
+  assert.deepEqual(await routeOf(at, { formerOwner: '' })(4), ['a skipped', 'b skipped', 'c 403', 'a 403']);
+  const slow = routeOf(at, { formerOwner: '', intervalMs: 180_000 });
+  assert.deepEqual(await slow(2), ['a skipped', 'b 403'], 'the search ends after five minutes');
+});
+
+test('a target that denies its owner is not down when its fetcher stops, or becomes the owner', async () => {
+  const at: Behaviors = { a: '403', b: 5, c: 5 };
+  const scrape = routeOf(at, { pinned: 'b' });
+  await scrape();
+  at['b'] = 'crashed';
+  assert.deepEqual([await scrape(3), scrape.route.pinned], [['skipped', 'a skipped', 'c up'], 'c']);
+  const own = routeOf({ a: 5, b: '403' }, { pinned: 'a' });
+  assert.deepEqual([await own(), own.route.pinned], [['a up'], 'a']);
 });
 
 test('the error is that of the node with a route, or says that this node is down', async () => {

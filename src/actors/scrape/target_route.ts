@@ -20,39 +20,40 @@ import type { RouteHints } from './route_hints.ts';
 const headStartMs = { untried: 1_000, unlikely: 100 } as const;
 /** How long the nodes may take to connect once the scrape's own time is used up. */
 const overtimeMs = 2_000;
-/** A target that fails at random rarely fails this node so often in a row while it serves a peer, so the route is then at fault. */
+/** A target that fails at random rarely refuses this node so many connections in a row while it serves a peer. */
 const confirmations = 4;
 const ownTestIntervalMs = 60_000;
-/** A failed trial of this node's own route costs a scrape, so a peer serves this many scrapes between two trials. */
-const trialSpacing = { min: 8, growth: 4, max: 256 } as const;
 /** While the target responds with errors, a node that has failed before retries once in this many scrapes. */
 const retrySpacing = 10;
-/** After a takeover, up to this many denied scrapes count as skipped while the nodes find out which one the target accepts. */
-const searchScrapesMax = 4;
+/** The search for a node that the target accepts delays an `up` of 0 by this much at most, or by one interval. */
+const searchMsMax = 5 * 60_000;
 const self = undefined;
 
 export interface RouteDeps {
+  readonly nodeId: string;
   readonly host: string;
+  readonly intervalMs: number;
   /** Spreads the targets over the peers, and their retries over the scrapes. */
   readonly seed: number;
-  /** The cluster has scraped the target before, by a route that this worker does not know. */
-  readonly isResumed: boolean;
+  /** Set if this node takes over a target that the cluster has scraped before. Empty after a restart. */
+  readonly formerOwner: string | undefined;
+  /** The `pinned` node of the target's previous route. */
+  readonly pinned: string | undefined;
+  readonly onPinChange: () => void;
   readonly client: Pick<HttpClient, 'get'>;
   readonly peers: () => readonly string[];
   /** Rejects with a ScrapeError if the peer has tried the target, after a call of `onConnect` if it had connected. */
   readonly fetchAt: (peer: string, get: HttpGet) => Promise<HttpResponse>;
-  /** Resolves when the peer has connected, with a function that makes it send the request. */
-  readonly connectAt: (peer: string, get: HttpGet) => Promise<(get: HttpGet) => Promise<HttpResponse>>;
+  readonly connectAt: (peer: string, get: HttpGet) => Promise<unknown>;
   readonly hints: RouteHints;
   readonly clock: Clock;
 }
 
-/** Describes a target that a peer fetches because this node cannot. */
+/** Describes a target that a peer fetches. */
 export interface Detour {
   readonly peer: string;
-  /** This node's own error. */
   readonly reason: string;
-  /** The peer succeeds, and this node has failed several times. */
+  /** The peer succeeds, and this node has failed to connect several times. */
   readonly isConfirmed: boolean;
   /** This node has reached the target before. */
   readonly isLost: boolean;
@@ -64,48 +65,47 @@ interface Failure {
   readonly isSent: boolean;
 }
 
-const statusOf = (error: unknown): number =>
-  Number(/^server returned HTTP status (\d+)/.exec(errorText(error))?.[1]);
-/** An address filter responds with 403, and a proxy that has not forwarded the request with 407. */
-const isDenial = (error: unknown): boolean => [403, 407].includes(statusOf(error));
+const hasStatus = (error: unknown, ...statuses: number[]): boolean =>
+  error instanceof ScrapeError && statuses.includes(error.status ?? 0);
+/** An address filter responds with 403, and a node's proxy with 407. */
+const isDenial = (error: unknown): boolean => hasStatus(error, 403, 407);
 /** A gateway error can come from the proxy or sidecar of one node. */
 const mayDependOnNode = (error: unknown): boolean =>
-  isUnanswered(error) || isDenial(error) || [502, 503, 504].includes(statusOf(error));
+  isUnanswered(error) || isDenial(error) || hasStatus(error, 502, 503, 504);
 
 const timeoutOf = ({ url }: HttpGet): ScrapeError =>
   new ScrapeError('timeout', `Get ${quoteGo(url)}: context deadline exceeded`);
 
 export class TargetRoute {
+  /** The node that took over from one whose requests failed. It stays while it works, since only a scrape could test another. */
+  pinned: string | undefined;
   readonly #deps: RouteDeps;
-  /** The node that fetched the last body, or that took over from one whose route was lost. */
-  #fetcher: Fetcher = self;
+  /** The node that sends the next request, unless it fails. */
+  #fetcher: Fetcher;
   #hasFetched = false;
+  /** The cluster has lost a way that may have worked: the target has moved, or its fetcher has stopped. */
+  #isDisplaced: boolean;
   /** The nodes that have failed since the last body, the most recent last. */
   #failures: Map<Fetcher, Failure> | undefined;
-  /** The scrapes in a row that have succeeded, and that have not. At least one of the two is 0. */
-  #successes = 0;
+  /** The scrapes since the last body. */
   #misses = 0;
   /** The state of this node's own route while a peer fetches. */
-  readonly #own = {
-    error: '',
-    failures: 0,
-    testedMs: 0,
-    successesWanted: 0,
-    connects: false,
-    hasReached: false,
-  };
+  readonly #own = { error: '', failedTests: 0, testedMs: 0, hasReached: false };
 
   constructor(deps: RouteDeps) {
     this.#deps = deps;
+    this.#isDisplaced = deps.formerOwner !== undefined;
+    this.pinned = deps.pinned;
+    this.#fetcher = deps.pinned === deps.nodeId ? self : deps.pinned;
   }
 
   get detour(): Detour | undefined {
     if (this.#fetcher === self) return undefined;
-    const { error, failures, successesWanted, hasReached } = this.#own;
+    const { error, failedTests, hasReached } = this.#own;
     return {
       peer: this.#fetcher,
-      reason: error || 'no response yet',
-      isConfirmed: this.#misses === 0 && (failures >= confirmations || successesWanted > trialSpacing.min),
+      reason: error || 'an earlier request from another node failed',
+      isConfirmed: this.#misses === 0 && failedTests >= confirmations,
       isLost: hasReached,
     };
   }
@@ -114,30 +114,29 @@ export class TargetRoute {
   async get(get: HttpGet): Promise<HttpResponse> {
     const { peers, client } = this.#deps;
     if (this.#fetcher === self && peers().length === 0) return client.get(get);
-    const isTrial = this.#own.connects && this.#fetcher !== self && this.#misses === 0;
-    this.#own.connects = false;
-    const sent = await this.#send(get, isTrial);
+    const sent = await this.#send(get);
     if (sent !== undefined && 'result' in sent) {
       this.#succeeded(sent.node, get);
       return sent.result;
     }
     if (isSkipped(sent?.error)) throw sent?.error;
-    this.#successes = 0;
-    if (isTrial && sent && sent.node === self && mayDependOnNode(sent.error))
-      throw this.#trialFailed(sent.error);
     this.#misses++;
     if (sent === undefined) throw this.#connectError(get);
     this.#noteFailure(sent.node, sent.error, true);
     throw await this.#judge(sent.node, sent.error, get);
   }
 
+  get #isFetcherGone(): boolean {
+    return this.#fetcher !== self && !this.#deps.peers().includes(this.#fetcher);
+  }
+
   /** Resolves with undefined if no node could send the request. */
-  async #send(get: HttpGet, isTrial: boolean): Promise<Winner<HttpResponse> | undefined> {
-    const { peers, client, connectAt, clock } = this.#deps;
+  async #send(get: HttpGet): Promise<Winner<HttpResponse> | undefined> {
+    const { client, connectAt, fetchAt, clock } = this.#deps;
     const endMs = clock.monotonicMs() + get.timeoutMs;
-    const attempts = this.#attempts(get.timeoutMs, isTrial);
+    const attempts = this.#attempts(get.timeoutMs);
     const fetcher = this.#fetcher;
-    if (fetcher !== self && !isTrial && this.#misses === 0 && peers().includes(fetcher)) {
+    if (fetcher !== self && this.#hasFetched && this.#misses === 0 && !this.#isFetcherGone) {
       // The first attempt is this same peer, which must not get a second try in the race below.
       attempts.next();
       const sent = await this.#fetchUntested(fetcher, get);
@@ -146,19 +145,14 @@ export class TargetRoute {
     // The winner gets the whole timeout, so that the search does not make a slow target fail.
     const start = async (node: Fetcher, { onConnect, timeoutMs }: Connecting): Promise<HttpResponse> => {
       if (node === self) return client.get({ ...get, onConnect });
-      const fetch = await connectAt(node, { ...get, timeoutMs });
+      await connectAt(node, { ...get, timeoutMs });
       onConnect?.(undefined);
-      return fetch(get);
+      return fetchAt(node, get);
     };
     const onLoser = (node: Fetcher, error: unknown): void =>
       this.#noteFailure(node, error ?? timeoutOf(get), false);
-    for (;;) {
-      const timeoutMs = Math.max(endMs - clock.monotonicMs(), Math.min(overtimeMs, get.timeoutMs));
-      const sent = await raceToConnect({ attempts, timeoutMs, start, onLoser, signal: get.signal }, clock);
-      if (sent === undefined || 'result' in sent || statusOf(sent.error) !== 407) return sent;
-      // After a 407 from a proxy the target has seen no request, so the remaining nodes may still send one.
-      onLoser(sent.node, sent.error);
-    }
+    const timeoutMs = Math.max(endMs - clock.monotonicMs(), Math.min(overtimeMs, get.timeoutMs));
+    return raceToConnect({ attempts, timeoutMs, start, onLoser, signal: get.signal }, clock);
   }
 
   /** A peer that served the last scrape fetches without a connection test, which saves a round trip. Resolves with undefined if the peer has sent nothing. */
@@ -178,14 +172,14 @@ export class TargetRoute {
   }
 
   /** The nodes in the order in which they try to connect. A healthy target costs only the first step. */
-  *#attempts(timeoutMs: number, isTrial: boolean): Generator<Attempt, void> {
+  *#attempts(timeoutMs: number): Generator<Attempt, void> {
     const { peers, hints, host, seed } = this.#deps;
-    const isGone = this.#fetcher !== self && !peers().includes(this.#fetcher);
-    const usual = isGone || isTrial ? self : this.#fetcher;
+    const usual = this.#isFetcherGone ? self : this.#fetcher;
     const stepMs = Math.min(headStartMs.untried, timeoutMs / (2 * peers().length + 1));
     const ahead = this.#aheadOf(usual);
     for (const node of ahead) yield { node, headStartMs: stepMs };
-    const isUnlikely = !this.#hasFetched && this.#misses === 0 && hints.peerFor(host) !== undefined;
+    const isFirst = !this.#hasFetched && this.#misses === 0;
+    const isUnlikely = isFirst && this.pinned === undefined && hints.peerFor(host) !== undefined;
     yield { node: usual, headStartMs: isUnlikely ? Math.min(headStartMs.unlikely, stepMs) : stepMs };
     // Each node tries a dead target once. After that they take turns, at less than one connection for each scrape.
     let retries = (seed + this.#misses) % 3 === 0 ? 0 : 1;
@@ -210,12 +204,11 @@ export class TargetRoute {
 
   /** The nodes that have not failed come first, and then those whose failure is oldest. */
   #othersThan(excluded: Fetcher): Fetcher[] {
-    const { peers, hints, host, seed } = this.#deps;
+    const { peers, hints, host, seed, formerOwner } = this.#deps;
     const all = peers();
-    const likeliest = this.#fetcher ?? hints.peerFor(host);
-    const rotated = all.map((_, i) => all[(seed + i) % all.length] as string);
-    rotated.sort((a, b) => Number(b === likeliest) - Number(a === likeliest));
-    const nodes = [self, ...rotated].filter((node) => node !== excluded);
+    const likely = [this.#fetcher, hints.peerFor(host), formerOwner].filter((id) => id && all.includes(id));
+    const rotated = all.map((_, i) => all[(seed + i) % all.length]);
+    const nodes = [...new Set([self, ...likely, ...rotated])].filter((node) => node !== excluded);
     const failed = [...(this.#failures?.keys() ?? [])].filter((node) => nodes.includes(node));
     return [...nodes.filter((node) => !failed.includes(node)), ...failed];
   }
@@ -224,49 +217,49 @@ export class TargetRoute {
     this.#failures ??= new Map();
     this.#failures.delete(node);
     this.#failures.set(node, { error, isSent });
-    // A target that fails for a peer too may have failed this node's trials by chance.
-    if (node !== self && isSent)
-      this.#own.successesWanted = Math.min(this.#own.successesWanted, trialSpacing.min);
-    if (node !== self) return;
-    this.#own.error = errorText(error);
-    // A test of the connection cannot tell whether a failure that came after connecting has ended.
-    this.#own.successesWanted = isSent ? Math.max(this.#own.successesWanted, trialSpacing.min) : 0;
+    if (node === self) this.#own.error = errorText(error);
+    else if (node === this.#fetcher && !(error instanceof ScrapeError)) this.#isDisplaced = true;
   }
 
   #succeeded(node: Fetcher, get: HttpGet): void {
-    if (node !== this.#fetcher || !this.#hasFetched || this.#misses > 0)
-      this.#deps.hints.note(this.#deps.host, node);
+    const { hints, host, onPinChange } = this.#deps;
+    if (node !== this.#fetcher || !this.#hasFetched || this.#misses > 0) hints.note(host, node);
+    const before = this.pinned;
+    this.pinned = this.#pinAfter(node);
+    if (this.pinned !== before) onPinChange();
     this.#fetcher = node;
     this.#hasFetched = true;
+    this.#isDisplaced = false;
     this.#failures = undefined;
-    this.#successes++;
     this.#misses = 0;
-    if (node === self)
-      Object.assign(this.#own, { error: '', failures: 0, successesWanted: 0, hasReached: true });
+    if (node === self) this.#own.hasReached = true;
+    if (node === self || node === this.pinned) this.#own.failedTests = 0;
     else void this.#testOwnRoute(get);
   }
 
-  /** If this node can connect again, the next scrape is a trial of its own route. Never rejects. */
+  #pinAfter(succeeded: Fetcher): string | undefined {
+    const isOwn = this.pinned === this.#deps.nodeId;
+    // A pin on this node stays for the target's next owner.
+    if (succeeded === self) return isOwn ? this.pinned : undefined;
+    const isPeerPinned = this.pinned !== undefined && !isOwn;
+    return isPeerPinned || this.#failures?.get(self)?.isSent === true ? succeeded : this.pinned;
+  }
+
+  /** This node could not connect. Once it can, it fetches again. Never rejects. */
   async #testOwnRoute({ url, headers, timeoutMs }: HttpGet): Promise<void> {
-    const { client, clock } = this.#deps;
+    const { client, clock, hints, host } = this.#deps;
     const own = this.#own;
-    const isDue = own.failures < confirmations || clock.monotonicMs() - own.testedMs >= ownTestIntervalMs;
-    if (!isDue || this.#successes < own.successesWanted) return;
+    if (own.failedTests >= confirmations && clock.monotonicMs() - own.testedMs < ownTestIntervalMs) return;
     own.testedMs = clock.monotonicMs();
     try {
       await testConnection(client, { url, headers, timeoutMs, bodyBytesMax: 0 });
-      own.connects = true;
+      own.failedTests = 0;
+      this.#fetcher = self;
+      hints.note(host, self);
     } catch (error) {
       own.error = errorText(error);
-      own.failures++;
+      own.failedTests++;
     }
-  }
-
-  #trialFailed(error: unknown): ScrapeError {
-    const { min, growth, max } = trialSpacing;
-    this.#own.error = errorText(error);
-    this.#own.successesWanted = Math.min(max, Math.max(min, this.#own.successesWanted * growth));
-    return new ScrapeError('route_lost', `this node's own route still fails: ${errorText(error)}`);
   }
 
   /** The error of a scrape whose request has failed. It is the target's result, unless the route is shown to be at fault. */
@@ -276,9 +269,7 @@ export class TargetRoute {
     const isFirst = this.#misses === 1;
     if (!(error instanceof ScrapeError))
       return new ScrapeError(isFirst ? 'route_lost' : 'request', `failed to fetch through ${node}: ${text}`);
-    // A target that accepts only some nodes must not be called down because its shard has moved.
-    const isSearching = this.#deps.isResumed && !this.#hasFetched && this.#misses <= searchScrapesMax;
-    if (isSearching && isDenial(error) && this.#othersThan(node).some((other) => !this.#failures?.has(other)))
+    if (isDenial(error) && this.#isSearching)
       return new ScrapeError('route_lost', `${text}; another node sends the next request`);
     if (!isFirst || !isUnanswered(error)) return error;
     // The route is at fault only if another node can connect now and this one cannot.
@@ -289,6 +280,16 @@ export class TargetRoute {
     return new ScrapeError(
       'route_lost',
       `${text}; the route was lost, and another node sends the next request`,
+    );
+  }
+
+  /** A target that accepts only some nodes must not be called down because the cluster has changed. */
+  get #isSearching(): boolean {
+    const { intervalMs, peers } = this.#deps;
+    return (
+      (this.#isDisplaced || this.#isFetcherGone) &&
+      this.#misses * intervalMs <= Math.max(searchMsMax, intervalMs) &&
+      [self, ...peers()].some((node) => this.#failures?.has(node) !== true)
     );
   }
 
@@ -311,8 +312,7 @@ export class TargetRoute {
   #connectError(get: HttpGet): ScrapeError {
     const fetcher = this.#fetcher;
     const errorOf = (node: Fetcher): unknown => this.#failures?.get(node)?.error ?? timeoutOf(get);
-    const isGone = fetcher !== self && !this.#deps.peers().includes(fetcher);
-    const error = isGone ? 'the node is down' : errorOf(fetcher);
+    const error = this.#isFetcherGone ? 'the node is down' : errorOf(fetcher);
     if (error instanceof ScrapeError) return error;
     const own = errorOf(self);
     const detour = fetcher === self ? '' : `; failed to fetch through ${fetcher}: ${errorText(error)}`;

@@ -18,6 +18,7 @@ interface ScrapedTarget {
   readonly shard: () => number;
   readonly isLocal: boolean;
   readonly loop: () => ScrapeLoop;
+  readonly fetcher: () => string | undefined;
 }
 
 export interface TargetLease {
@@ -29,7 +30,7 @@ export interface TargetLease {
 
 /** The labels of its series identify a target as a writer. Its address, job and interval may change. */
 export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): TargetLease {
-  const { config, shard, isLocal, loop } = scraped;
+  const { config, shard, isLocal, loop, fetcher } = scraped;
   const { publicLabels, intervalMs } = scraped.target;
   const id = writerId(...publicLabels.flat);
   const canChangeLabels = config.honorLabels || config.metricRelabelConfigs.length > 0;
@@ -43,6 +44,7 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
     heartbeat: heartbeatOf(publicLabels),
     isShared: learned?.isShared === true,
     tracksTimestamps: config.trackTimestampsStaleness,
+    fetcher: fetcher(),
   });
   const lease = staleness.open({
     id,

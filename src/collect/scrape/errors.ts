@@ -39,8 +39,15 @@ export const isSkipped = (error: unknown): boolean =>
 export class ScrapeError extends CodedError {
   override readonly name = 'ScrapeError';
   declare readonly code: ScrapeErrorCode;
+  /** The HTTP status, with the code `http_status`. */
+  readonly status: number | undefined;
 
-  constructor(code: ScrapeErrorCode, message: string, options?: { cause?: unknown }) {
+  constructor(
+    code: ScrapeErrorCode,
+    message: string,
+    options?: { cause?: unknown; status?: number | undefined },
+  ) {
     super(code, message, options);
+    this.status = options?.status;
   }
 }

@@ -197,12 +197,11 @@ async function fetchBody(
   };
   try {
     const response = await send({ method: 'GET', url, headers, signal, receive, onConnect }, config, opened);
-    if (response.status !== 200) {
-      throw new ScrapeError(
-        'http_status',
-        `server returned HTTP status ${statusText(response.status, response.reason)}`,
-      );
-    }
+    const { status, reason } = response;
+    if (status !== 200)
+      throw new ScrapeError('http_status', `server returned HTTP status ${statusText(status, reason)}`, {
+        status,
+      });
     const encoding = String(response.headers['content-encoding'] ?? '');
     const contentType = [response.headers['content-type']].flat()[0] ?? '';
     if (get.keepsEncoding === true)

@@ -386,4 +386,6 @@ function expectLeftovers(running: Running): void {
 
 /** Equal for writers whose series are found in the same way. */
 const searchText = (writer: Writer): string =>
-  JSON.stringify(writer.kind === 'target' ? { ...writer, job: '', intervalMs: 0 } : writer);
+  JSON.stringify(
+    writer.kind === 'target' ? { ...writer, job: '', intervalMs: 0, fetcher: undefined } : writer,
+  );

@@ -29,6 +29,8 @@ export interface TargetWriter extends Common {
   readonly isShared: boolean;
   /** Series with exposed timestamps go stale too (`track_timestamps_staleness`). */
   readonly tracksTimestamps: boolean;
+  /** The node that must send the requests, whichever owns the target. */
+  readonly fetcher?: string | undefined;
 }
 
 /** The rules of one group that have the same name. */

@@ -41,7 +41,7 @@ const columns: Column<Target>[] = [
         <LabelChips labels={labels} onPick={filterByLabel} />
         {fetchedBy && (
           <span className="muted">
-            Fetched by {fetchedBy}, because {node} cannot reach it: {fetchReason}
+            Fetched by {fetchedBy} for {node}: {fetchReason}
           </span>
         )}
         <ErrorText>{lastError}</ErrorText>

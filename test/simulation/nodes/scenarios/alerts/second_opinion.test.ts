@@ -1,7 +1,7 @@
 /** One node's routes to the outside fail. */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { NoRoomError } from '../../../../../src/collect/scrape/index.ts';
+import { NoRoomError, ScrapeError } from '../../../../../src/collect/scrape/index.ts';
 import type { ClusterShape, VirtualCluster } from '../../simulator/cluster.ts';
 import { sicknesses } from '../../simulator/faults/sicknesses.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
@@ -153,6 +153,16 @@ scenario("pages: the retry is another node's, and Retry-After binds all", {}, as
   assert.deepEqual(await areOwn('a', 2_000), [true]);
   assert.deepEqual(await areOwn('b', 8_000), []);
   assert.deepEqual(await areOwn('', 2_000), [false, false]);
+});
+
+scenario('pages: a Retry-After of an hour holds all groups for a minute', {}, async (scene) => {
+  await scene.addPager();
+  scene.statusFor = () => 503;
+  scene.responseHeaders = { 'retry-after': '3600' };
+  assert.equal((await scene.page('a', 2_000)).length, 1);
+  scene.statusFor = () => 200;
+  assert.equal((await scene.page('b', 58_000)).length, 0);
+  assert.equal((await scene.page('', 2_000)).length, 2);
 });
 
 scenario('pages: a corrected URL is used at once', {}, async (scene) => {
@@ -308,6 +318,69 @@ scenario(
     );
     await cluster.pause(150_000);
     assert.ok(!scene.wasAnyBlamed);
+  },
+);
+
+const statusError = (status: number) =>
+  new ScrapeError('http_status', `server returned HTTP status ${status}`, { status });
+
+scenario(
+  'scrapes: every 503 of flaky targets is stored, and gets no node blamed',
+  {},
+  async (scene, cluster) => {
+    const { clock, random } = cluster.world;
+    let failures = 0;
+    let isFlaky = true;
+    cluster.targets.expose = () => {
+      if (!isFlaky || random.below(5) > 0) return 'scraped 1\n';
+      failures++;
+      throw statusError(503);
+    };
+    await cluster.reload({
+      sections: { scrape_configs: [{ ...jobOf('flaky', 40), scrape_interval: '2s' }] },
+    });
+    for (let i = 0; i < 12; i++) {
+      await cluster.pause(10_000);
+      assert.equal(await scene.status(), '');
+    }
+    isFlaky = false;
+    await cluster.pause(2_000);
+    const stored = 'sum(count_over_time(up[5m]) - sum_over_time(up[5m]))';
+    const [series] = (await scene.leader.query(stored, Math.floor(clock.nowMs()))) ?? [];
+    assert.equal(Number(series?.values[0]?.[1]), failures);
+  },
+);
+
+scenario(
+  'scrapes: targets that allow two of five nodes keep their fetcher and stay up through restarts',
+  { nodes: 5, shards: 10, targets: 10, scrapeIntervalMs: 5_000 },
+  async (scene, cluster) => {
+    const { targets, world } = cluster;
+    const allowed = ['node-1', 'node-2'];
+    const denied: string[] = [];
+    targets.expose = () => {
+      const { by, instance } = targets.served.at(-1) ?? assert.fail();
+      if (allowed.includes(by.id)) return 'scraped 1\n';
+      denied.push(instance);
+      throw statusError(403);
+    };
+    await cluster.pause(40_000);
+    const startMs = world.clock.nowMs();
+    const restart = async (id: string) => {
+      await cluster.node(id).stop();
+      await cluster.pause(11_000);
+      await cluster.node(id).start();
+      await cluster.whole();
+      await cluster.pause(11_000);
+    };
+    const settled = denied.splice(0);
+    await restart('node-5');
+    const deniedAgain = denied.filter((host) => settled.includes(host));
+    assert.deepEqual([deniedAgain, await scene.status()], [[], '']);
+    await restart('node-1');
+    await cluster.pause(20_000);
+    assert.deepEqual(await downWithin(scene, Math.floor(world.clock.nowMs() - startMs)), []);
+    assert.equal((await scene.scrapedWithin(6_000)).size, 10);
   },
 );
 
