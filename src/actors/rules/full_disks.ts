@@ -1,4 +1,5 @@
 /** Pauses a worker's rules while any shard refuses samples. Its series would otherwise seem to have ended. */
+import { holdMaxMs } from '../../alerts/rules/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { type ClusterView, fullOwners } from '../../storage/shards/index.ts';
 
@@ -26,7 +27,7 @@ export class FullDisks {
     if (!wasFull) this.#sinceMs = nowMs;
     else {
       // Scrapes need one settle time to resume, and the recording rules that read them need another.
-      const untilMs = nowMs + Math.min(nowMs - this.#sinceMs, 2 * settleMs);
+      const untilMs = nowMs + Math.min(nowMs - this.#sinceMs, 2 * settleMs, holdMaxMs);
       this.#alertsHeldUntilMs = Math.max(this.#alertsHeldUntilMs, untilMs);
     }
   }

@@ -81,7 +81,8 @@ export const commitStateCall: LocalCall<Updates, void> = localCall('commitRuleSt
 export const postAlertsCall: LocalCall<Alerts, void> = localCall('postAlerts', slow);
 /** Returns undefined if the shard table may be out of date. */
 export const confirmTableCall: LocalCall<void, ConfirmedTable | undefined> = localCall('confirmTable', slow);
-/** The series of these metrics that any node refuses. */
-export const refusalsCall: LocalCall<readonly string[] | undefined, RefusedSeries[]> = localCall('refusals');
-/** The targets whose scrapes any node skips. */
-export const skipsCall: LocalCall<void, SkippedTargets[]> = localCall('skips');
+/** The series of these metrics that any node refuses, and the targets whose scrapes any node skips. */
+export const missingSamplesCall: LocalCall<
+  readonly string[] | undefined,
+  { refused: RefusedSeries[]; skipped: SkippedTargets[] }
+> = localCall('missingSamples', slow);

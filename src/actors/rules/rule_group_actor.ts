@@ -66,7 +66,9 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
         throw message.error;
       case 'resend':
         this.#mustResend = this.#isEvaluating;
-        return this.#isEvaluating ? undefined : this.#group.resendAlerts(context.clock.nowMs());
+        return this.#isEvaluating
+          ? undefined
+          : this.#group.resendAlerts(context.clock.nowMs(), context.signal);
       case 'reconfigure':
         // The evaluation in progress still changes the state that the new group inherits.
         if (this.#isEvaluating) this.#isOutdated = true;

@@ -65,8 +65,6 @@ export interface RuleGroupsDeps {
   readonly sources: Pick<RuleSources, 'within' | 'configure' | 'activity' | 'plannedReads'>;
   readonly staleness: Pick<Staleness, 'open' | 'setRules'>;
   readonly queries?: Pick<Queries, 'gaps'>;
-  /** For the alerts of all groups. */
-  readonly alertBytesMax?: number | undefined;
   readonly reportGap?: RuleGroupDeps['reportGap'];
   readonly clock: Clock;
   readonly log: Logger;
@@ -233,16 +231,10 @@ export class RuleGroups {
         ...deps,
         ...sources.within(group.config.confinement),
         onStored,
-        hasRoomForAlerts: () => this.#alertBytes() < (this.#deps.alertBytesMax ?? Number.POSITIVE_INFINITY),
       });
       return slot.current;
     };
     return { makeGroup };
-  }
-
-  #alertBytes(): number {
-    const rules = [...this.#running.values()].flatMap(({ slot }) => slot.current?.alertingRules ?? []);
-    return rules.reduce((sum, { heldBytes }) => sum + heldBytes, 0);
   }
 
   #stateDeps(): RuleStateDeps {

@@ -37,7 +37,7 @@ import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { QueryEntrance } from '../query/query_entrance.ts';
 import { FullDisks } from './full_disks.ts';
-import { type RuleOptions, type RuleSupportMessage, refusalsCall, skipsCall } from './messages.ts';
+import { missingSamplesCall, type RuleOptions, type RuleSupportMessage } from './messages.ts';
 import type { TableCheck } from './table_check.ts';
 import { writeError } from './write_error.ts';
 
@@ -120,8 +120,7 @@ export class RuleSources {
     | 'readSeries'
     | 'beginCharge'
     | 'holdReason'
-    | 'refusedSamples'
-    | 'skippedTargets'
+    | 'missingSamples'
   > {
     const { reads, writes, consumer } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
@@ -144,17 +143,14 @@ export class RuleSources {
         ),
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
       holdReason: (type) => this.#disks.holdReason(type),
-      refusedSamples: async (metrics) => {
-        const refused = await callThread(this.#deps.support, refusalsCall, metrics, {
-          deadlineMs: readDeadlineMs,
-        });
+      missingSamples: async (metrics) => {
+        const { refused, skipped } = await callThread(this.#deps.support, missingSamplesCall, metrics);
         const isReadable = reads && scopeTest(reads);
-        return refused
+        const readable = refused
           .map((one) => ({ ...one, labels: fromFlat(one.labels) }))
           .filter(({ labels, isPartial }) => isPartial === true || isReadable?.(labels) !== false);
+        return { refused: readable, skipped };
       },
-      skippedTargets: () =>
-        callThread(this.#deps.support, skipsCall, undefined, { deadlineMs: readDeadlineMs }),
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.

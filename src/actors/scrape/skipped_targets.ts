@@ -8,8 +8,8 @@ import { fromFlat } from '../../lib/model/index.ts';
 import type { AssignedTargets } from './assigned_targets.ts';
 import type { TargetStatus } from './target_actor.ts';
 
-/** A node of 0.7.0 refuses this call, and counts as skipping nothing. The deadline is short, because an alert that is about to resolve waits for it. */
-export const skippedTargetsCall: WorkerCall<void, SkippedTargets | 'unknown'> = workerCall('skippedTargets', {
+/** The deadline is short, because an alert that is about to resolve waits for it. */
+export const skippedTargetsCall: WorkerCall<void, SkippedTargets> = workerCall('skippedTargets', {
   deadlineMs: 1_000,
 });
 

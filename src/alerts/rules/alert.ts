@@ -18,10 +18,12 @@ export interface Alert {
   /** The end time that was last sent to the receiver. */
   validUntilMs: number | undefined;
   keepFiringSinceMs: number | undefined;
-  /** Set if it fired before an evaluation gap. It is neither resolved nor sent until this time or until seen again. */
-  unconfirmedUntilMs?: number | undefined;
-  /** Set if it fired before a jump in time. It keeps firing and being sent until this time or until seen again. */
-  heldUntilMs?: number | undefined;
+  /** The first evaluation that would have resolved it, while a hold delays that. */
+  heldSinceMs?: number | undefined;
+  /** Set if it fired before an outage or a jump in time. Its inputs may lack samples until this time, or until it is seen again. */
+  awaitedUntilMs?: number | undefined;
+  /** It may have ended while no node evaluated its rule, so it is not sent while it is awaited. */
+  isRestored?: boolean;
   /** Found by the rule's first evaluation, so it may already have been firing in another group. */
   mayBeOlder?: true;
 }
@@ -45,7 +47,7 @@ export function pendingAlert(labels: Labels, value: number, activeAtMs: number):
 export const resolvedRetentionMs: number = 15 * 60_000;
 
 export const isUnconfirmed = (alert: Alert, timeMs: number): boolean =>
-  alert.unconfirmedUntilMs !== undefined && timeMs < alert.unconfirmedUntilMs;
+  alert.isRestored === true && alert.state === 'firing' && timeMs < (alert.awaitedUntilMs ?? 0);
 
 /** Pending alerts are not sent. A resolution is sent at once, everything else every `resendDelayMs`. */
 export function needsSending(alert: Alert, timeMs: number, resendDelayMs: number): boolean {
@@ -61,8 +63,8 @@ export function shiftAlert(alert: Alert, stepMs: number): void {
   if (alert.firedAtMs !== undefined) alert.firedAtMs += stepMs;
   if (alert.resolvedAtMs !== undefined) alert.resolvedAtMs += stepMs;
   if (alert.keepFiringSinceMs !== undefined) alert.keepFiringSinceMs += stepMs;
-  if (alert.unconfirmedUntilMs !== undefined) alert.unconfirmedUntilMs += stepMs;
-  if (alert.heldUntilMs !== undefined) alert.heldUntilMs += stepMs;
+  if (alert.heldSinceMs !== undefined) alert.heldSinceMs += stepMs;
+  if (alert.awaitedUntilMs !== undefined) alert.awaitedUntilMs += stepMs;
   // Force a resend, because the receiver's end time is based on the old clock.
   alert.lastSentAtMs = undefined;
 }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels } from '../../lib/model/index.ts';
-import { ruleProblems } from './problems.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { PostedAlert } from './types.ts';
 
@@ -233,7 +232,7 @@ test('resendAlerts sends firing and resolved alerts regardless of the resend del
   world.answers.set('up == 0', vector([{ instance: 'a' }, 0]));
   await world.at(group, 2 * minute);
   world.sent = [];
-  await group.resendAlerts(2 * minute + 5000);
+  await group.resendAlerts(2 * minute + 5000, new AbortController().signal);
   assert.deepEqual(
     world.sent.map((alert) => [instanceOf(alert), alert.endsAt]),
     [
@@ -268,82 +267,4 @@ test('a rule whose alerts exceed the memory limit fails, and keeps the alerts th
     rule.alerts.map(({ labels, state }) => [labels.get('instance'), state]),
     [['a', 'firing']],
   );
-});
-
-test('without room, a rule keeps its alerts and pages with its first hundred, and the status counts the others', async () => {
-  const world = new RuleWorld();
-  let bytesMax = 0;
-  const hasRoomForAlerts = (): boolean => (group.alertingRules[0]?.heldBytes ?? 0) < bytesMax;
-  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]), {}, { hasRoomForAlerts });
-  world.answers.set(
-    'up == 0',
-    Array.from({ length: 500 }, (_, i) => vector([{ instance: `${i}` }, 0])).flat(),
-  );
-  const seen = [];
-  for (bytesMax of [0, 500_000, 0, 1e9]) {
-    await world.at(group, (seen.length + 1) * minute);
-    const firing = group.alertingRules[0]?.alerts.filter(({ state }) => state === 'firing').length;
-    seen.push(
-      `${firing} ${/(\d+) new alerts.*"Down"/.exec(ruleProblems([group])[0]?.message ?? '')?.[1] ?? 0}`,
-    );
-  }
-  assert.deepEqual(seen, ['100 400', '300 200', '300 200', '500 0']);
-});
-
-test('a rule that keeps replacing thousands of alerts starts only a hundred, until its labels are stable', async () => {
-  const world = new RuleWorld();
-  const config = ruleConfig({ alert: 'Down', labels: { size: '{{ $value }}' } });
-  const group = world.group(groupConfig([config]), {}, { hasRoomForAlerts: () => true });
-  const seen = [];
-  for (const [minutes, value] of [
-    [1, 1],
-    [2, 2],
-    [3, 3],
-    [4, 3],
-    [9, 3],
-    [10, 3],
-  ] as const) {
-    world.answers.set(
-      'up == 0',
-      Array.from({ length: 10_500 }, (_, i) =>
-        vector([{ instance: `${minutes === 4 ? 10_499 - i : i}` }, value]),
-      ).flat(),
-    );
-    await world.at(group, minutes * minute);
-    const alerts = group.alertingRules[0]?.alerts ?? [];
-    const cause = /replacing|take most/.exec(ruleProblems([group])[0]?.message ?? '');
-    seen.push(`${alerts.filter(({ state }) => state === 'firing').length} of ${alerts.length} ${cause}`);
-  }
-  assert.deepEqual(seen, [
-    '10000 of 10000 take most',
-    '100 of 10100 replacing',
-    '100 of 200 replacing',
-    '200 of 200 replacing',
-    '10200 of 10200 take most',
-    '10500 of 10500 null',
-  ]);
-});
-
-test('a storm expands few templates, and its last target starts its alerts only if it stays', async () => {
-  const world = new RuleWorld();
-  const config = ruleConfig({ alert: 'Down', labels: { size: '{{ $value }}' } });
-  const [rule = assert.fail()] = world.group(groupConfig([config])).alertingRules;
-  const seen = [];
-  for (const [value, length] of [6_000, 6_000, 6_000, 3_000, 3_000].entries()) {
-    const samples = Array.from({ length }, (_, i) => vector([{ instance: `${i}` }, value])).flat();
-    let expansions = 0;
-    await rule.evaluate({
-      timeMs: value * minute,
-      queryOffsetMs: 0,
-      limit: 0,
-      query: async () => ({ vector: samples, incomplete: false, warnings: [] }),
-      partialData: 'hold',
-      clock: world.clock,
-      signal: new AbortController().signal,
-      hasRoomForAlerts: () => true,
-      noteExpansion: () => expansions++,
-    });
-    seen.push(`${expansions} for ${length - rule.omittedAlerts}`);
-  }
-  assert.deepEqual(seen, ['6000 for 6000', '6000 for 100', '100 for 100', '100 for 100', '3000 for 3000']);
 });

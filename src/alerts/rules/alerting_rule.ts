@@ -14,21 +14,14 @@ import {
   TemplateStruct,
   type TemplateValue,
 } from '../../lib/template/index.ts';
-import {
-  type Alert,
-  type AlertState,
-  isUnconfirmed,
-  needsSending,
-  pendingAlert,
-  resolvedRetentionMs,
-} from './alert.ts';
-import { AlertIntake, startedAlertsMax, startedAlertsMin } from './alert_intake.ts';
+import { type Alert, type AlertState, needsSending, pendingAlert, resolvedRetentionMs } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { AlertMemoryError, DuplicateAlertLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
+import { AlertMemoryError, DuplicateAlertLabelsError, RuleLimitError } from './errors.ts';
+import { Hold, type HoldContext } from './hold.ts';
 import { RuleStatus } from './rule_status.ts';
 import { TemplateBudget } from './template_budget.ts';
-import type { PartialDataPolicy, QueryFunc, VectorSample } from './types.ts';
+import type { QueryFunc, VectorSample } from './types.ts';
 
 export const alertNameLabel = 'alertname';
 const alertStateLabel = 'alertstate';
@@ -39,8 +32,6 @@ export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 const alertCharactersMax = 1 << 20;
 /** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
 const alertBytes = 2048;
-/** A rule checks the memory limit of all rules once for this many new alerts. */
-const alertsPerGrant = 100;
 
 /** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -55,23 +46,17 @@ export interface AlertingRuleOptions {
   readonly confine?: Confine | undefined;
 }
 
-export interface EvaluationContext {
-  readonly timeMs: number;
+export interface EvaluationContext extends HoldContext {
   readonly queryOffsetMs: number;
   /** 0: none. */
   readonly limit: number;
   readonly query: QueryFunc;
-  readonly partialData: PartialDataPolicy;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** A replay has no schedule to keep, so it gets no priority over other work. */
   readonly isReplay?: boolean;
   /** Starts memory accounting for the alerts. Default: no limit. */
   readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
-  /** Whether all rules together may have more alerts. Without it, new alerts are not limited at all. */
-  readonly hasRoomForAlerts?: (() => boolean) | undefined;
-  /** Of the alerts missing from the result, returns those that keep their state because samples were refused or skipped. */
-  readonly undecided?: (rule: AlertingRule, ending: readonly Alert[]) => Promise<readonly Alert[]>;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }
@@ -83,16 +68,10 @@ interface ExpandableText {
   readonly compileError: string;
 }
 
-/** A result of the rule's query, and the labels of its alert if they have been expanded. */
-interface Candidate {
-  readonly sample: VectorSample;
-  readonly labels?: Labels;
-}
-
 type Expand = (text: ExpandableText) => Promise<string>;
 
-const bytesOf = ({ labels, annotations }: Alert): number =>
-  alertBytes + 2 * Object.values(annotations).reduce((sum, text) => sum + text.length, labels.key().length);
+const textBytesOf = ({ labels, annotations }: Alert): number =>
+  2 * Object.values(annotations).reduce((sum, text) => sum + text.length, labels.key().length);
 
 function compileText(rule: string, name: string, text: string): ExpandableText {
   const templateName = `__alert_${rule}`;
@@ -111,16 +90,6 @@ function compileText(rule: string, name: string, text: string): ExpandableText {
   }
 }
 
-/** Runs the query. Throws PartialDataError if the result is incomplete and the policy is `hold`. */
-export async function queryVector(
-  expr: string,
-  context: EvaluationContext,
-): Promise<readonly VectorSample[]> {
-  const response = await context.query(expr, context.timeMs - context.queryOffsetMs, context.signal);
-  if (response.incomplete && context.partialData === 'hold') throw new PartialDataError(response.warnings);
-  return response.vector;
-}
-
 export class AlertingRule {
   readonly type = 'alerting';
   readonly name: string;
@@ -134,11 +103,7 @@ export class AlertingRule {
   inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
   /** Whether the rule has yet to complete its first evaluation. */
   isNew = true;
-  /** The estimated memory of its alerts, including the resolved ones that it keeps. */
-  heldBytes = 0;
-  /** The new alerts that its last evaluation has left out. */
-  omittedAlerts = 0;
-  readonly intake: AlertIntake = new AlertIntake();
+  hold: Hold = new Hold();
   readonly #options: AlertingRuleOptions;
   readonly #labelTexts: readonly ExpandableText[];
   readonly #annotationTexts: readonly ExpandableText[];
@@ -161,6 +126,16 @@ export class AlertingRule {
     return [...this.#active.values()];
   }
 
+  get alertCount(): number {
+    return this.#active.size;
+  }
+
+  /** For a rule that is short of time or memory. These are kept only to be sent again. */
+  forgetSentResolutions(): void {
+    for (const [key, { resolvedAtMs, lastSentAtMs = 0 }] of this.#active)
+      if (resolvedAtMs !== undefined && lastSentAtMs >= resolvedAtMs) this.#active.delete(key);
+  }
+
   replaceAlerts(alerts: Iterable<Alert>): void {
     this.#active = new Map();
     for (const alert of alerts) this.#active.set(alert.labels.key(), alert);
@@ -179,49 +154,40 @@ export class AlertingRule {
 
   /**
    * Advances every alert and returns the samples to write; the caller adds timestamps. The state is unchanged if the
-   * query fails or its result is incomplete (which throws PartialDataError).
+   * query fails, the alerts do not fit in memory, or the rule is held (which throws PartialDataError).
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
-    const vector = await queryVector(this.config.expr, context);
-    const { heldBytes } = this;
-    const found = await this.#foundAlerts(vector, context).catch((error: unknown) => {
-      this.heldBytes = heldBytes;
-      throw error;
-    });
+    const { timeMs, signal } = context;
+    const response = await context.query(this.config.expr, timeMs - context.queryOffsetMs, signal);
+    const sinceMs = this.hold.admit(response, context);
+    const found = await this.#foundAlerts(response.vector, context);
     const ending = this.alerts.filter(
-      ({ state, labels }) => state !== 'inactive' && !found.has(labels.key()),
+      (alert) =>
+        alert.state === 'firing' && !found.has(alert.labels.key()) && !this.#keepsFiring(alert, timeMs),
     );
-    const undecided = ending.length > 0 ? await context.undecided?.(this, ending) : undefined;
-    for (const alert of undecided ?? []) found.set(alert.labels.key(), alert);
-    return this.advance(found, context, new Set(undecided?.filter(({ state }) => state === 'pending')));
+    const delayed = await this.hold.delay(ending, sinceMs, context);
+    signal.throwIfAborted();
+    return this.advance(found, context, new Set(delayed));
   }
 
   /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */
   async advance(
     found: ReadonlyMap<string, Alert>,
     context: EvaluationContext,
-    stillPending?: ReadonlySet<Alert>,
+    delayed?: ReadonlySet<Alert>,
   ): Promise<VectorSample[]> {
     await forEachPaced(found, context, ([key, alert]) => this.#merge(key, alert));
     this.inheritedActiveAtMs = undefined;
     this.isNew = false;
     const samples: VectorSample[] = [];
     let activeCount = 0;
-    let heldBytes = 0;
     await forEachPaced(this.#active, context, ([key, alert]) => {
-      const isActive = stillPending?.has(alert) || this.#advance(key, alert, found.has(key), context.timeMs);
-      if (this.#active.has(key)) heldBytes += bytesOf(alert);
-      if (!isActive) return;
+      if (!delayed?.has(alert) && !this.#advance(key, alert, found.has(key), context.timeMs)) return;
       activeCount++;
       if (this.restored) samples.push(...this.#samples(alert));
     });
-    this.heldBytes = heldBytes;
-    // The group's `limit` applies to the whole result, as in Prometheus.
-    activeCount += this.omittedAlerts;
     if (context.limit > 0 && activeCount > context.limit) {
       this.#active.clear();
-      this.heldBytes = 0;
-      this.omittedAlerts = 0;
       throw new RuleLimitError(context.limit, activeCount, 'alerts');
     }
     return samples;
@@ -232,8 +198,9 @@ export class AlertingRule {
     if (known !== undefined && known.state !== 'inactive') {
       known.value = found.value;
       known.annotations = found.annotations;
-      if (known.unconfirmedUntilMs !== undefined) known.unconfirmedUntilMs = undefined;
-      if (known.heldUntilMs !== undefined) known.heldUntilMs = undefined;
+      if (known.heldSinceMs !== undefined) known.heldSinceMs = undefined;
+      if (known.awaitedUntilMs !== undefined)
+        Object.assign(known, { awaitedUntilMs: undefined, isRestored: false });
       return;
     }
     const inheritedMs = this.inheritedActiveAtMs?.get(key) ?? 0;
@@ -247,78 +214,31 @@ export class AlertingRule {
     context: EvaluationContext,
   ): Promise<Map<string, Alert>> {
     const found = new Map<string, Alert>();
+    if (vector.length === 0) return found;
     const { charactersMax } = this.#options;
-    const budget =
-      charactersMax && vector.length > 0
-        ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
-        : undefined;
+    const budget = charactersMax
+      ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
+      : undefined;
     const charge = context.beginCharge?.();
-    const functions = vector.length > 0 ? this.#functionsFor(context) : undefined;
-    const labelsOf = (sample: VectorSample): Promise<Labels> =>
-      this.#labels(sample, this.#expander(sample, context, functions), budget);
-    const add = async (sample: VectorSample, labels: Labels): Promise<number> => {
-      if (found.has(labels.key())) throw new DuplicateAlertLabelsError();
-      const alert = pendingAlert(labels, sample.value, context.timeMs);
-      alert.annotations = await this.#annotations(this.#expander(sample, context, functions), budget);
-      const bytes = bytesOf(alert);
+    const reserve = (bytes: number): void => {
       try {
         charge?.(bytes);
       } catch (error) {
         throw new AlertMemoryError(vector.length, errorText(error));
       }
-      found.set(labels.key(), alert);
-      return bytes;
     };
-    const { hasRoomForAlerts } = context;
-    const fresh: Candidate[] = [];
-    const active = this.alerts.filter(({ state }) => state !== 'inactive');
-    const freshMax = startedAlertsMax(active.length);
-    const mayBeActive = this.#sourceTest(active);
-    const visit = async (sample: VectorSample): Promise<void> => {
-      const labels = await labelsOf(sample);
-      const isKnown =
-        (this.#active.get(labels.key())?.state ?? 'inactive') !== 'inactive' ||
-        this.inheritedActiveAtMs?.has(labels.key()) === true;
-      if (isKnown || hasRoomForAlerts === undefined) await add(sample, labels);
-      else if (fresh.length < freshMax) fresh.push({ sample, labels });
-    };
-    // Templates cost most of an evaluation, so those of many new alerts are expanded only once they may start.
-    await forEachPaced(vector, context, (sample) => {
-      if (fresh.length < startedAlertsMin || mayBeActive(sample)) return visit(sample);
-      if (fresh.length < freshMax) fresh.push({ sample });
-      return undefined;
+    // All at once, so that a rule that cannot fit fails before it has spent any time on templates.
+    reserve(vector.length * alertBytes);
+    const functions = this.#functionsFor(context);
+    await forEachPaced(vector, context, async (sample) => {
+      const expand = this.#expander(sample, context, functions);
+      const alert = pendingAlert(await this.#labels(sample, expand, budget), sample.value, context.timeMs);
+      if (found.has(alert.labels.key())) throw new DuplicateAlertLabelsError();
+      alert.annotations = await this.#annotations(expand, budget);
+      reserve(textBytesOf(alert));
+      found.set(alert.labels.key(), alert);
     });
-    const kept = active.filter(({ labels }) => found.has(labels.key())).length;
-    const turnover = { kept, ended: active.length - kept, fresh: fresh.length };
-    const allowed = fresh.slice(0, this.intake.allow(turnover, context.clock.monotonicMs()));
-    let hasRoom = true;
-    await forEachPaced(allowed.entries(), context, async ([at, { sample, labels }]) => {
-      if (at % alertsPerGrant === 0) hasRoom &&= hasRoomForAlerts?.() !== false;
-      if (!hasRoom && found.size >= startedAlertsMin) return;
-      const bytes = await add(sample, labels ?? (await labelsOf(sample)));
-      this.heldBytes += bytes;
-    });
-    this.omittedAlerts = vector.length - found.size;
     return found;
-  }
-
-  /** Tells whether a sample has the labels of one of these alerts, apart from those that the rule sets. */
-  #sourceTest(alerts: readonly Alert[]): (sample: VectorSample) => boolean {
-    if (this.#options.confine !== undefined || this.inheritedActiveAtMs !== undefined) return () => true;
-    const replaced = [metricNameLabel, alertNameLabel, ...this.#labelTexts.map(({ name }) => name)];
-    const keyOf = ({ labels: { flat } }: VectorSample): string =>
-      flat.filter((_, at) => !replaced.includes(flat[at - (at % 2)] as string)).join();
-    let texts: ReadonlySet<string> | undefined;
-    let keys: ReadonlySet<string> | undefined;
-    return (sample) => {
-      // Most samples of a storm have a value that no alert has, which is much cheaper to find than their key.
-      texts ??= new Set(alerts.flatMap(({ labels }) => labels.flat));
-      const { flat } = sample.labels;
-      for (let at = 0; at < flat.length; at += 2)
-        if (!texts.has(flat[at + 1] as string) && !replaced.includes(flat[at] as string)) return false;
-      keys ??= new Set(alerts.map(keyOf));
-      return keys.has(keyOf(sample));
-    };
   }
 
   labelsOf(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Labels> {
@@ -398,7 +318,7 @@ export class AlertingRule {
   #advance(key: string, alert: Alert, found: boolean, timeMs: number): boolean {
     const { forMs } = this.config;
     if (found) alert.keepFiringSinceMs = undefined;
-    else if (!this.#keepsFiring(alert, timeMs) && !isUnconfirmed(alert, timeMs)) {
+    else if (!this.#keepsFiring(alert, timeMs)) {
       this.#resolve(key, alert, timeMs);
       return false;
     }
@@ -417,7 +337,6 @@ export class AlertingRule {
 
   #keepsFiring(alert: Alert, timeMs: number): boolean {
     const { keepFiringForMs } = this.config;
-    if (alert.heldUntilMs !== undefined && timeMs < alert.heldUntilMs) return true;
     if (alert.state !== 'firing' || keepFiringForMs === 0) return false;
     alert.keepFiringSinceMs ??= timeMs;
     return timeMs - alert.keepFiringSinceMs < keepFiringForMs;
@@ -425,10 +344,7 @@ export class AlertingRule {
 
   #resolve(key: string, alert: Alert, timeMs: number): void {
     const expired = alert.resolvedAtMs !== undefined && timeMs - alert.resolvedAtMs > resolvedRetentionMs;
-    // The resolved alerts of a rule that churns would push those of other rules out of the replicated state.
-    const isDone =
-      this.intake.isChurning && (alert.lastSentAtMs ?? 0) >= (alert.resolvedAtMs ?? Number.POSITIVE_INFINITY);
-    if (alert.state === 'pending' || expired || isDone) this.#active.delete(key);
+    if (alert.state === 'pending' || expired) this.#active.delete(key);
     if (alert.state !== 'inactive') {
       alert.state = 'inactive';
       alert.resolvedAtMs = timeMs;

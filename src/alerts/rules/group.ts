@@ -1,6 +1,6 @@
 /**
  * A rule group. It evaluates its rules in order at one timestamp, marks vanished series stale, and sends alerts. Rules that were
- * read together are written together, before the next query. It has no timers and does no scheduling of its own: the caller gets
+ * read together are written together, before the next query. It does no scheduling of its own: the caller gets
  * the next slot and calls `evaluate`.
  */
 
@@ -11,13 +11,15 @@ import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
-import { PartialDataError, RuleSuspendedError } from './errors.ts';
+import { AlertMemoryError, PartialDataError, RuleSuspendedError } from './errors.ts';
+import { holdMaxMs } from './hold.ts';
+import { LargeRules, smallAlertsMax } from './large_rules.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
+import { type MissingInputs, withMissingInputs } from './missing_inputs.ts';
 import { type OutgoingOptions, postedAlert } from './outgoing.ts';
 import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
-import { alertsWithRefusedInputs, type RefusedInputs } from './refused_inputs.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
 import { ResultWriter } from './result_writer.ts';
 import { resumeAfterJump, resumeRule } from './resume.ts';
@@ -54,8 +56,8 @@ export const defaultResendDelayMs = 60_000;
 
 export interface RuleGroupDeps
   extends Pick<BatchDeps, 'metricsRead'>,
-    Partial<Pick<RefusedInputs, 'refusedSamples' | 'skippedTargets' | 'expressionsOf'>>,
-    Pick<EvaluationContext, 'beginCharge' | 'hasRoomForAlerts'> {
+    Partial<Pick<MissingInputs, 'missingSamples' | 'expressionsOf'>>,
+    Pick<EvaluationContext, 'beginCharge'> {
   readonly query: GroupQueryFunc;
   /** Without it every query runs alone. */
   readonly queryBatch?: BatchQueryFunc;
@@ -106,6 +108,7 @@ export class RuleGroup {
   #restorePending: boolean;
   readonly #missedSteps: MissedSteps | undefined;
   readonly #gaps: StepGaps;
+  readonly #large: LargeRules;
   readonly #batches: QueryBatches | undefined;
   /** Rules whose saved alerts are loaded and not yet resumed. */
   #unresumed = new Set<AlertingRule>();
@@ -135,6 +138,7 @@ export class RuleGroup {
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#writer = new ResultWriter(deps.append, deps.clock);
+    this.#large = new LargeRules(deps.clock, this.schedule.intervalMs);
     this.#publishMetrics();
     this.#gaps = new StepGaps({
       group: this.config,
@@ -206,6 +210,7 @@ export class RuleGroup {
   /** Loads the saved alerts if the group has just arrived on this node. */
   async takeOver(): Promise<void> {
     if (this.#deps.shared?.mustTakeOver !== true) return;
+    this.#large.abort();
     await this.#deps.shared.takeOver();
     this.#unresumed = new Set(this.alertingRules);
     this.#missedSteps?.forget();
@@ -264,7 +269,10 @@ export class RuleGroup {
     this.#missedSteps?.forget();
     this.#gaps.forget();
     if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
-    for (const rule of this.alertingRules) for (const alert of rule.alerts) shiftAlert(alert, shiftMs);
+    for (const { hold, alerts } of this.alertingRules) {
+      if (hold.incompleteSinceMs !== undefined) hold.incompleteSinceMs += shiftMs;
+      for (const alert of alerts) shiftAlert(alert, shiftMs);
+    }
   }
 
   /** Evaluates all rules for `slotMs`. A rule's failure is recorded in its health. Rejects only when aborted. */
@@ -312,7 +320,8 @@ export class RuleGroup {
 
   async #evaluateRules(slotMs: number, signal: AbortSignal): Promise<Step> {
     const round: Round = { group: this, written: [] };
-    const step: Step = { slotMs, signal, round, sends: [], unwritten: [], samplesWritten: 0 };
+    const startMs = this.#deps.clock.monotonicMs();
+    const step: Step = { slotMs, startMs, signal, round, sends: [], unwritten: [], samplesWritten: 0 };
     for (const [i, rule] of this.rules.entries()) {
       signal.throwIfAborted();
       await this.#evaluateRule(i, rule, step);
@@ -326,26 +335,83 @@ export class RuleGroup {
     const { clock, metrics } = this.#deps;
     const { slotMs, signal, round } = step;
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
+    if (this.#large.isRunning(rule)) return this.#noteDeferred(rule);
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
-    rule.status.lastEvaluationMs = clock.nowMs();
-    const run: RuleRun = {
-      index,
-      rule,
-      wasFailing: rule.status.health === 'err',
-      samples: [],
-      durationMs: 0,
+    const beganMs = clock.nowMs();
+    const response = this.#query(index, rule, batched?.answer, step);
+    const results = await response.then(
+      ({ vector }) => vector.length,
+      () => 0,
+    );
+    const evaluate = (own: Step): Promise<void> => {
+      Object.assign(rule.status, { lastEvaluationMs: beganMs, isDeferred: false });
+      metrics?.evaluations.inc({ rule_group: this.key });
+      const wasFailing = rule.status.health === 'err';
+      return this.#apply({ index, rule, wasFailing, samples: [], durationMs: 0 }, response, startMs, own);
     };
-    metrics?.evaluations.inc({ rule_group: this.key });
+    if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax) return evaluate(step);
+    // A small result ends the storm, so it need not wait for the rest to end.
+    const isDeferred = results > smallAlertsMax && this.#large.isResting(rule);
+    if (isDeferred) this.#noteDeferred(rule);
+    await this.#runLarge(rule, step, isDeferred ? async (own) => this.#renew(rule, own) : evaluate);
+  }
+
+  #noteDeferred(rule: Rule): void {
+    rule.status.isDeferred = true;
+    this.#deps.metrics?.deferred.inc({ rule_group: this.key });
+  }
+
+  /** Gives the work a step of its own, which may outlast the group's. */
+  async #runLarge(rule: AlertingRule, step: Step, work: (own: Step) => Promise<void>): Promise<void> {
+    // The rule's templates may read them.
+    await this.#writeResults(step);
+    const stored = Promise.withResolvers<void>();
+    const sent = this.#large.run(rule, step.signal, async (signal) => {
+      const own: Step = { ...step, signal, sends: [], unwritten: [], samplesWritten: 0 };
+      await work(own);
+      await this.#writeResults(own);
+      step.samplesWritten += own.samplesWritten;
+      stored.resolve();
+      await Promise.all(own.sends);
+    });
+    step.sends.push(this.#large.wait(sent, step.startMs));
+    // Later rules may read its ALERTS.
+    await this.#large.wait(Promise.race([stored.promise, sent]), step.startMs);
+  }
+
+  /** Rejects if the rule must not evaluate this slot. */
+  async #query(
+    index: number,
+    rule: Rule,
+    batched: QueryResponse | undefined,
+    step: Step,
+  ): Promise<QueryResponse> {
+    const { slotMs, signal, round } = step;
+    await this.#prepare(rule, slotMs, signal);
+    const reason = this.#partialData === 'hold' ? this.#deps.holdReason?.(rule.type) : undefined;
+    if (reason !== undefined) throw new PartialDataError([reason]);
+    const timeMs = slotMs - this.queryOffsetMs;
+    const response =
+      batched ?? (await this.#deps.query(rule.config.expr, timeMs, signal, this.config, round));
+    this.#batches?.answered(index, response);
+    return response;
+  }
+
+  /** Rejects only when aborted. */
+  async #apply(run: RuleRun, response: Promise<QueryResponse>, startMs: number, step: Step): Promise<void> {
+    const { clock } = this.#deps;
+    const { rule } = run;
+    const { slotMs, signal } = step;
     try {
-      await this.#prepare(rule, slotMs, signal);
-      const reason = this.#partialData === 'hold' ? this.#deps.holdReason?.(rule.type) : undefined;
-      if (reason !== undefined) throw new PartialDataError([reason]);
-      run.samples = await rule.evaluate(this.#ruleContext(index, batched?.answer, step));
+      run.samples = await rule.evaluate(this.#ruleContext(rule, response, step));
       // The rule may read its own earlier steps.
       if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
         run.samples = await rule.evaluate(this.#context(slotMs, signal));
       rule.status.succeed();
-      if (rule instanceof AlertingRule) this.#send(rule, step);
+      if (rule instanceof AlertingRule) {
+        this.#countHold(rule);
+        this.#send(rule, step);
+      }
       run.durationMs = clock.monotonicMs() - startMs;
       // Staleness markers would hide the state that is still to be restored.
       if (rule instanceof RecordingRule || rule.restored) step.unwritten.push(run);
@@ -354,6 +420,12 @@ export class RuleGroup {
       run.durationMs = clock.monotonicMs() - startMs;
       this.#failed(run, error, step);
     }
+  }
+
+  #countHold({ hold: { effect } }: AlertingRule): void {
+    const { metrics } = this.#deps;
+    if (effect?.kind === 'evaluated') metrics?.incomplete.inc({ rule_group: this.key });
+    if (effect?.kind === 'delayed') metrics?.delayed.inc({ rule_group: this.key }, effect.alerts);
   }
 
   /** Rejects only when aborted. */
@@ -399,12 +471,11 @@ export class RuleGroup {
     rule.status.fail(errorText(error));
     rule.status.failures++;
     if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, step.slotMs, error);
-    if (error instanceof PartialDataError || error instanceof RuleSuspendedError) {
-      metrics?.held.inc({ rule_group: this.key });
-      // Held alerts are still sent, or the receiver would consider them resolved. The heartbeat must lapse instead.
-      if (rule instanceof AlertingRule && !isHeartbeat(rule.labels)) this.#send(rule, step);
-    } else {
-      metrics?.evaluationFailures.inc({ rule_group: this.key });
+    const isHeld = error instanceof PartialDataError || error instanceof RuleSuspendedError;
+    (isHeld ? metrics?.held : metrics?.evaluationFailures)?.inc({ rule_group: this.key });
+    if (rule instanceof AlertingRule) {
+      if (!isHeld) rule.hold.effect = undefined;
+      if (isHeld || error instanceof AlertMemoryError) this.#renew(rule, step);
     }
     // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
     if (!wasFailing) {
@@ -422,21 +493,20 @@ export class RuleGroup {
   }
 
   /** The first query of an evaluation is the rule's own. Later ones come from its templates, and may read any earlier result. */
-  #ruleContext(index: number, batched: QueryResponse | undefined, step: Step): EvaluationContext {
-    const { slotMs, signal, round } = step;
+  #ruleContext(rule: Rule, response: Promise<QueryResponse>, step: Step): EvaluationContext {
+    const { slotMs, signal } = step;
     const context = this.#context(slotMs, signal);
     let isFirst = true;
     return {
       ...context,
+      lackingInputs: (alerts) => this.#lackingInputs(rule, alerts, step),
       query: async (expr, timeMs, querySignal) => {
-        if (!isFirst) {
-          await this.#writeResults(step);
-          return context.query(expr, timeMs, querySignal);
+        if (isFirst) {
+          isFirst = false;
+          return response;
         }
-        isFirst = false;
-        const answer = batched ?? (await this.#deps.query(expr, timeMs, querySignal, this.config, round));
-        this.#batches?.answered(index, answer);
-        return answer;
+        await this.#writeResults(step);
+        return context.query(expr, timeMs, querySignal);
       },
     };
   }
@@ -445,30 +515,19 @@ export class RuleGroup {
     return this.config.partialData ?? this.#options.partialData;
   }
 
-  async #undecided(
-    rule: AlertingRule,
-    ending: readonly Alert[],
-    slotMs: number,
-    signal: AbortSignal,
+  async #lackingInputs(
+    rule: Rule,
+    alerts: readonly Alert[],
+    { slotMs, signal }: Step,
   ): Promise<readonly Alert[]> {
-    const { stepInputs, readSeries, refusedSamples, expressionsOf, clock } = this.#deps;
-    if (isHeartbeat(rule.labels)) return [];
-    if (this.#partialData !== 'hold' || !stepInputs || !readSeries || !refusedSamples || !expressionsOf)
-      return [];
-    const evaluation = {
-      expr: rule.config.expr,
-      ownLabels: rule.labels,
-      timeMs: slotMs - this.queryOffsetMs,
-      clock,
-      signal,
-    };
-    return alertsWithRefusedInputs(ending, evaluation, {
-      ...stepInputs,
-      readSeries,
-      refusedSamples,
-      skippedTargets: this.#deps.skippedTargets,
-      expressionsOf,
-    });
+    const { stepInputs, readSeries, missingSamples, expressionsOf, clock } = this.#deps;
+    if (this.#partialData !== 'hold' || isHeartbeat(rule.labels)) return [];
+    if (!stepInputs || !readSeries || !missingSamples || !expressionsOf) return [];
+    return withMissingInputs(
+      alerts,
+      { expr: rule.config.expr, ownLabels: rule.labels, timeMs: slotMs - this.queryOffsetMs, clock, signal },
+      { ...stepInputs, readSeries, missingSamples, expressionsOf },
+    );
   }
 
   #context(slotMs: number, signal: AbortSignal): EvaluationContext {
@@ -478,10 +537,11 @@ export class RuleGroup {
       limit: this.config.limit,
       query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.config),
       partialData: this.#partialData,
-      undecided: (rule, ending) => this.#undecided(rule, ending, slotMs, signal),
+      // An evaluation is held only if the next one comes in time. A group that asks for the hold has no limit.
+      holdAgeMaxMs:
+        this.config.partialData === 'hold' ? Number.POSITIVE_INFINITY : holdMaxMs - this.schedule.intervalMs,
       clock: this.#deps.clock,
       signal,
-      hasRoomForAlerts: this.#deps.hasRoomForAlerts,
       beginCharge: this.#deps.beginCharge,
       noteExpansion: (isGood) => {
         this.#deps.metrics?.expansions.inc();
@@ -490,29 +550,36 @@ export class RuleGroup {
     };
   }
 
-  #send(rule: AlertingRule, { slotMs, sends }: Step): void {
-    sends.push(this.#saveAndPost(rule, slotMs));
+  /** For a rule that was not evaluated: the receiver would consider its alerts resolved. The heartbeat must lapse instead. */
+  #renew(rule: AlertingRule, step: Step): void {
+    if (rule.alertCount > smallAlertsMax) rule.forgetSentResolutions();
+    if (!isHeartbeat(rule.labels)) this.#send(rule, step);
+  }
+
+  #send(rule: AlertingRule, step: Step): void {
+    step.sends.push(this.#saveAndPost(rule, step));
   }
 
   /** Saved first, so that the group's next node knows of every alert that was sent. */
-  async #saveAndPost(rule: AlertingRule, slotMs: number): Promise<void> {
+  async #saveAndPost(rule: AlertingRule, { slotMs, signal }: Step): Promise<void> {
     const { shared } = this.#deps;
     if (shared !== undefined) await shared.save(rule);
     await this.#post(
       rule,
       rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs),
       slotMs,
+      signal,
     );
   }
 
   /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
-  async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number): Promise<void> {
+  async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number, signal: AbortSignal): Promise<void> {
     const { shared, clock } = this.#deps;
     if (due.length === 0 || shared?.isSuspended) return;
     // Relative to now: after a stalled evaluation, an end relative to the slot may be past and resolve the alert.
     const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
     try {
-      for (let at = 0; at < due.length; at += alertsPerPostMax) {
+      for (let at = 0; at < due.length && !signal.aborted; at += alertsPerPostMax) {
         const alerts = due.slice(at, at + alertsPerPostMax);
         const posted = alerts.flatMap((alert) => {
           alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
@@ -528,15 +595,20 @@ export class RuleGroup {
   }
 
   /** Sends every firing and recently resolved alert again: for a dispatcher that just took over. */
-  async resendAlerts(nowMs: number): Promise<void> {
+  async resendAlerts(nowMs: number, signal: AbortSignal): Promise<void> {
     await this.takeOver();
     const validUntilMs = nowMs + 4 * Math.max(this.schedule.intervalMs, this.#options.resendDelayMs);
+    const startMs = this.#deps.clock.monotonicMs();
     const posts = this.alertingRules
       .filter((rule) => !this.#unresumed.has(rule))
       .map((rule) => {
         const due = rule.alerts.filter((alert) => alert.state !== 'pending' && !isUnconfirmed(alert, nowMs));
-        for (const alert of due) alert.validUntilMs = validUntilMs;
-        return this.#post(rule, due, nowMs);
+        for (const alert of due) Object.assign(alert, { validUntilMs, lastSentAtMs: undefined });
+        const post = (own: AbortSignal): Promise<void> => this.#post(rule, due, nowMs, own);
+        // Its next evaluation sends them.
+        if (this.#large.isRunning(rule)) return undefined;
+        if (rule.alertCount <= smallAlertsMax) return post(signal);
+        return this.#large.wait(this.#large.run(rule, signal, post), startMs);
       });
     await Promise.all(posts);
   }
@@ -557,6 +629,7 @@ export class RuleGroup {
 
   /** Deletes the saved alerts of a group that has been removed from the configuration. */
   async retire(): Promise<void> {
+    this.#large.abort();
     await this.#deps.shared?.clear();
   }
 
@@ -565,6 +638,7 @@ export class RuleGroup {
    * matched by name and labels, then by expression, then by order.
    */
   inherit(previous: RuleGroup): void {
+    previous.#large.abort();
     const identity = ({ name, labels }: AlertingRule): string => `${name}\n${labels.key()}`;
     const rules = this.alertingRules;
     const before = predecessors(
@@ -581,6 +655,7 @@ export class RuleGroup {
       if (from === undefined) continue;
       rule.replaceAlerts(from.alerts);
       rule.isNew = from.isNew;
+      rule.hold = from.hold;
       rule.inheritedActiveAtMs = from.inheritedActiveAtMs;
     }
     this.#restorePending = rules.some((rule) => !rule.restored);

@@ -44,7 +44,9 @@ export {
   namespaceOfFile,
   placementKey,
 } from './group_ids.ts';
+export { holdMaxMs } from './hold.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
+export type { SkippedTargets } from './missing_inputs.ts';
 export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
 export { ruleProblems } from './problems.ts';
 export { RecordingRule, recordedLabels } from './recording_rule.ts';
@@ -59,7 +61,6 @@ export {
   slotBefore,
 } from './schedule.ts';
 export type { SharedGroupState } from './shared_state.ts';
-export type { SkippedTargets } from './skipped_inputs.ts';
 export {
   ambiguousSlos,
   metricsReadBy,

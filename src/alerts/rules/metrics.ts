@@ -18,6 +18,9 @@ export interface RuleMetrics {
   readonly lastSamples: Gauge<GroupLabel>;
   /** Rules that kept their state because their query's answer was incomplete. */
   readonly held: Counter<GroupLabel>;
+  readonly incomplete: Counter<GroupLabel>;
+  readonly delayed: Counter<GroupLabel>;
+  readonly deferred: Counter<GroupLabel>;
   readonly backfilled: Counter<GroupLabel>;
   readonly leftEmpty: Counter<GroupLabel>;
   readonly alertSendFailures: Counter<GroupLabel>;
@@ -63,6 +66,18 @@ export function createRuleMetrics(registry: Registry): RuleMetrics {
     held: counter(
       'torchring_rule_evaluations_held_total',
       'Rule evaluations that held their state because data was incomplete.',
+    ),
+    incomplete: counter(
+      'torchring_rule_evaluations_incomplete_total',
+      'Alerting rule evaluations that used incomplete data because the hold had ended.',
+    ),
+    delayed: counter(
+      'torchring_rule_resolutions_delayed_total',
+      'Resolutions that were delayed because samples were missing, counted for each alert and evaluation.',
+    ),
+    deferred: counter(
+      'torchring_rule_evaluations_deferred_total',
+      "Rule evaluations that were left out because the rule's alerts take longer than its interval.",
     ),
     backfilled: counter(
       'torchring_rule_steps_backfilled_total',

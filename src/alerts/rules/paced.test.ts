@@ -24,7 +24,8 @@ function slowRule() {
   const clock: Clock = {
     nowMs: () => hourMs,
     monotonicMs: () => (monotonicMs += 10),
-    after: (_, run) => {
+    after: (delayMs, run) => {
+      if (delayMs > 0) return { cancel: () => undefined };
       pauses.push(rule.alerts.length);
       const immediate = setImmediate(run);
       return { cancel: () => clearImmediate(immediate) };

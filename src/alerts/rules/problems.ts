@@ -1,48 +1,72 @@
-/** Reports rules that keep failing, are too slow or have too many alerts, for the cluster status. */
+/** Reports rules that keep failing, lack data or are too slow, for the cluster status. */
 import type { Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 import type { RuleGroup } from './group.ts';
+import type { HoldEffect } from './hold.ts';
+import type { Rule } from './rule.ts';
 
-/** Rules are held for a shorter time during every failover. */
+/** Rules fail or are late for a shorter time during every failover. */
 const failingMsMin = 60_000;
 const errorLengthMax = 300;
 
+/** A subject, what is wrong with it, and the details. */
+type Finding = readonly [subject: string, fault: string, detail: string];
+
 export function ruleProblems(groups: readonly RuleGroup[]): Problem[] {
-  return [...failingRules(groups), ...slowGroups(groups), ...omittedAlerts(groups)];
+  return [
+    ...problemOf('rules_failing', groups.flatMap(failingRules)),
+    ...problemOf('rules_lack_data', groups.flatMap(heldRules)),
+    ...problemOf('rules_slow', [...groups.flatMap(slowGroup), ...groups.flatMap(deferredRules)]),
+  ];
 }
 
-function omittedAlerts(groups: readonly RuleGroup[]): Problem[] {
-  const rules = groups.flatMap(({ alertingRules }) => alertingRules);
-  const omitted = rules.reduce((sum, rule) => sum + rule.omittedAlerts, 0);
-  if (omitted === 0) return [];
-  const churning = rules.find((rule) => rule.intake.isChurning);
-  const largest = rules.reduce((a, b) => (b.heldBytes > a.heldBytes ? b : a));
-  const cause = churning
-    ? `Rule "${churning.name}" keeps replacing its alerts: move changing values, such as $value, from its labels to its annotations`
-    : `The alerts of rule "${largest.name}" take most`;
-  const message = `The node is overloaded, and has no memory or time for ${omitted} new alerts. ${cause}`;
-  return [{ code: 'overloaded', severity: 'error', message }];
+function problemOf(code: Problem['code'], [first, ...more]: readonly Finding[]): Problem[] {
+  if (first === undefined) return [];
+  const [subject, fault, detail] = first;
+  const others = more.length > 0 ? `, as do ${more.length} more` : '';
+  return [
+    {
+      code,
+      severity: 'warning',
+      message: `${subject} ${fault}${others}: ${detail.slice(0, errorLengthMax)}`,
+    },
+  ];
 }
 
-function slowGroups(groups: readonly RuleGroup[]): Problem[] {
-  const slow = groups.filter(({ overdueMs }) => overdueMs >= failingMsMin);
-  if (slow[0] === undefined) return [];
-  const { config, schedule } = slow[0];
-  const others = slow.length > 1 ? `, as do ${slow.length - 1} more` : '';
-  const message = `Rule group "${config.name}" in ${config.file} takes longer than its interval of ${formatDuration(schedule.intervalMs)}${others}: recorded series have gaps, and alerts are late or may expire`;
-  return [{ code: 'rules_slow', severity: 'warning', message }];
+const nameOf = (rule: Rule, { config }: RuleGroup): string =>
+  `Rule "${rule.name}" of group "${config.name}" in ${config.file}`;
+
+function failingRules(group: RuleGroup): Finding[] {
+  return group.rules
+    .filter(({ status }) => (status.failures - 1) * group.schedule.intervalMs >= failingMsMin)
+    .map((rule) => [nameOf(rule, group), 'fails', rule.status.lastError]);
 }
 
-function failingRules(groups: readonly RuleGroup[]): Problem[] {
-  const failing = groups.flatMap(({ rules, schedule, config }) =>
-    rules
-      .filter(({ status }) => (status.failures - 1) * schedule.intervalMs >= failingMsMin)
-      .map((rule) => ({ rule, config })),
+function describe(effect: HoldEffect): string {
+  if (effect.kind === 'delayed')
+    return `it delays the resolution of ${effect.alerts} of its alerts, whose samples were refused or not scraped`;
+  return `it ${effect.kind === 'kept' ? 'keeps its state' : 'evaluates incomplete data'}; ${effect.warnings.join('; ')}`;
+}
+
+function heldRules(group: RuleGroup): Finding[] {
+  return group.alertingRules.flatMap((rule): Finding[] =>
+    rule.hold.effect === undefined ? [] : [[nameOf(rule, group), 'lacks data', describe(rule.hold.effect)]],
   );
-  if (failing[0] === undefined) return [];
-  const { rule, config } = failing[0];
-  const others = failing.length > 1 ? `, as do ${failing.length - 1} more` : '';
-  const error = rule.status.lastError.slice(0, errorLengthMax);
-  const message = `Rule "${rule.name}" of group "${config.name}" in ${config.file} fails${others}: ${error}`;
-  return [{ code: 'rules_failing', severity: 'warning', message }];
+}
+
+const overrun = ({ schedule }: RuleGroup): string =>
+  `takes longer than its interval of ${formatDuration(schedule.intervalMs)}`;
+
+function slowGroup(group: RuleGroup): Finding[] {
+  if (group.overdueMs < failingMsMin) return [];
+  const subject = `Rule group "${group.config.name}" in ${group.config.file}`;
+  return [[subject, overrun(group), 'recorded series have gaps, and alerts are late or may expire']];
+}
+
+function deferredRules(group: RuleGroup): Finding[] {
+  const detail =
+    'it has too many alerts, and runs less often. Aggregate them, and move changing values such as $value from labels to annotations';
+  return group.rules
+    .filter(({ status }) => status.isDeferred)
+    .map((rule) => [nameOf(rule, group), overrun(group), detail]);
 }

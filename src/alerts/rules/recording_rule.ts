@@ -8,10 +8,10 @@ import {
   labelCache,
   metricNameLabel,
 } from '../../lib/model/index.ts';
-import { type EvaluationContext, queryVector } from './alerting_rule.ts';
+import type { EvaluationContext } from './alerting_rule.ts';
 import type { RuleConfig, RuleGroupConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { DuplicateRecordingLabelsError, RuleLimitError } from './errors.ts';
+import { DuplicateRecordingLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
 
@@ -50,9 +50,11 @@ export class RecordingRule {
     );
   }
 
-  /** Throws when two results have the same labels or the limit is exceeded: then nothing is recorded. */
+  /** Throws when the result is incomplete, has duplicate labels or exceeds the limit: then nothing is recorded. */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
-    const vector = await queryVector(this.config.expr, context);
+    const timeMs = context.timeMs - context.queryOffsetMs;
+    const { vector, incomplete, warnings } = await context.query(this.config.expr, timeMs, context.signal);
+    if (incomplete && context.partialData === 'hold') throw new PartialDataError(warnings);
     const seen = new LabelsIndex();
     const samples: VectorSample[] = [];
     await forEachPaced(vector, context, ({ labels, value, histogram }) => {

@@ -69,8 +69,8 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     const gapMs = recorded.get(alert.labels.key())?.ageMs ?? (incomplete ? 0 : slotMs - alert.activeAtMs);
     const isOutage = gapMs > gapMsMax;
     if (alert.state === 'firing' && gapMs > 2 * intervalMs) {
-      alert.unconfirmedUntilMs =
-        slotMs + Math.min(warmUpMsMax, (isOutage ? warmUpIntervals : 2) * intervalMs);
+      alert.isRestored = true;
+      alert.awaitedUntilMs = slotMs + Math.min(warmUpMsMax, (isOutage ? warmUpIntervals : 2) * intervalMs);
       if (isOutage && rule.config.keepFiringForMs > 0) alert.keepFiringSinceMs ??= slotMs - gapMs;
     }
     return alert.state !== 'pending' || !isOutage;
@@ -87,5 +87,5 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
 export function resumeAfterJump(rules: readonly AlertingRule[], jumpMs: number, nowMs: number): void {
   if (Math.abs(jumpMs) <= failoverMsMax) return;
   for (const alert of rules.flatMap((rule) => rule.alerts))
-    if (alert.state === 'firing') alert.heldUntilMs ??= nowMs + warmUpMsMax;
+    if (alert.state === 'firing') alert.awaitedUntilMs ??= nowMs + warmUpMsMax;
 }

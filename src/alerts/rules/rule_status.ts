@@ -9,6 +9,8 @@ export class RuleStatus {
   evaluationDurationMs = 0;
   /** The evaluations in a row that have failed or were held. */
   failures = 0;
+  /** Its last evaluation was left out, because its alerts take too long. */
+  isDeferred = false;
 
   copyFrom(other: RuleStatus): void {
     Object.assign(this, other);

@@ -4,9 +4,11 @@ import type { Round, VectorSample } from './types.ts';
 /** One evaluation of a group. */
 export interface Step {
   readonly slotMs: number;
+  /** On the monotonic clock. */
+  readonly startMs: number;
   readonly signal: AbortSignal;
   readonly round: Round;
-  readonly sends: Promise<void>[];
+  readonly sends: Promise<unknown>[];
   /** The rules whose results wait to be written. */
   readonly unwritten: RuleRun[];
   samplesWritten: number;

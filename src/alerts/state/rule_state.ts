@@ -45,8 +45,9 @@ interface SavedAlert extends Omit<Alert, 'labels' | 'value' | 'lastSentAtMs' | '
   readonly holder?: string;
 }
 
-function signatureOf({ state, activeAtMs, resolvedAtMs, keepFiringSinceMs }: Alert, nowMs: number): string {
-  return `${state} ${activeAtMs} ${resolvedAtMs} ${keepFiringSinceMs} ${Math.floor((nowMs - activeAtMs) / dayMs)}`;
+function signatureOf(alert: Alert, nowMs: number): string {
+  const { state, activeAtMs, resolvedAtMs, keepFiringSinceMs, heldSinceMs } = alert;
+  return `${state} ${activeAtMs} ${resolvedAtMs} ${keepFiringSinceMs} ${heldSinceMs} ${Math.floor((nowMs - activeAtMs) / dayMs)}`;
 }
 
 function toSaved({
@@ -54,8 +55,8 @@ function toSaved({
   value,
   lastSentAtMs,
   validUntilMs,
-  unconfirmedUntilMs,
-  heldUntilMs,
+  awaitedUntilMs,
+  isRestored,
   ...rest
 }: Alert): SavedAlert {
   return { ...rest, labels: labels.flat, value: String(value) };

@@ -365,6 +365,10 @@ export const problemKinds = {
     title: 'Rules failing',
     remedy: 'See the errors on the Rules page. A rule that lacks data resumes once its shards can be read.',
   },
+  rules_lack_data: {
+    title: 'Rules lack data',
+    remedy: 'Resolve the other problems, such as a node that is down, refused series or skipped scrapes.',
+  },
   rules_slow: {
     title: 'Rules too slow',
     remedy: 'Find the slow rules on the Rules page. Simplify them, divide the group, or raise its interval.',

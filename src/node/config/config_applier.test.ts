@@ -102,6 +102,7 @@ class World {
       storagePath: '.',
       retentionTimeMs: 86_400_000,
       retentionSizeBytes: 0,
+      queryLookbackDeltaMs: 300_000,
       scrapeAdjustTimestamps: true,
       scrapeTimestampToleranceMs: 2,
       rulesForGracePeriodMs: 1,

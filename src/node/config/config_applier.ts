@@ -39,8 +39,18 @@ import type { SettingsAgreement } from './settings_agreement.ts';
 
 /** Pause before the configuration is sent again to a worker that did not accept it. */
 const configureRetryMs = 10_000;
-/** A new owner has scraped every target and evaluated every rule once after two intervals of the slowest. */
-const settleIntervals = 2;
+
+/**
+ * The time after which a shard's new owner has scraped every target and evaluated every rule: two intervals of the slowest.
+ * No instant query looks further back than the lookback, so rules wait no longer, and not at all for a slower job.
+ */
+function settleMsOf({ scrapeConfigs, global }: LoadedConfig['prometheus'], lookbackMs: number): number {
+  const intervals = [
+    global.evaluationIntervalMs,
+    ...scrapeConfigs.map(({ scrapeIntervalMs }) => scrapeIntervalMs),
+  ];
+  return Math.min(lookbackMs, 2 * Math.max(0, ...intervals.filter((ms) => ms <= lookbackMs)));
+}
 
 interface Parts {
   readonly cluster: KnownCluster & ClusterParts<'events' | 'pendingGaps' | 'placement' | 'shards'>;
@@ -74,6 +84,7 @@ type Flags = Pick<
   | 'agentMinTimeMs'
   | 'agentTruncateIntervalMs'
   | 'enableFeatures'
+  | 'queryLookbackDeltaMs'
   | 'queryMaxConcurrency'
   | 'rulesResendDelayMs'
   | 'rulesForOutageToleranceMs'
@@ -222,15 +233,13 @@ export class ConfigApplier {
 
   async #configure(worker: ActorRef<WorkerMessage>, config: LoadedConfig): Promise<void> {
     const prometheus = this.#outgoing(config.prometheus);
-    const intervals = prometheus.scrapeConfigs.map(({ scrapeIntervalMs }) => scrapeIntervalMs);
-    const slowestMs = Math.max(prometheus.global.evaluationIntervalMs, ...intervals);
     const { scrapeAdjustTimestamps, scrapeTimestampToleranceMs } = this.#flags;
     // `static_configs` would give every worker a copy of all targets.
     const jobs = prometheus.scrapeConfigs.map((job) => ({ ...job, serviceDiscoveryConfigs: [] }));
     const settings = {
       configs: withScrapeFeatures(jobs, this.#flags.enableFeatures),
       isPartial: config.isPartial === true,
-      settleMs: settleIntervals * slowestMs,
+      settleMs: settleMsOf(prometheus, this.#flags.queryLookbackDeltaMs),
       evaluationIntervalMs: prometheus.global.evaluationIntervalMs,
       timestampToleranceMs: scrapeAdjustTimestamps ? scrapeTimestampToleranceMs : 0,
       storage: storageSettings(prometheus.storage, this.#flags, config.policy),

@@ -168,10 +168,7 @@ function wireRules(
 ): RuleManager {
   const { cluster, calls, system, queryLog } = context;
   const logQuery = queryLog.write.bind(queryLog);
-  system.spawn(
-    ruleSupportProps({ cluster, table, sendAlerts, calls, logQuery, clock: context.clock }),
-    ruleSupportName,
-  );
+  system.spawn(ruleSupportProps({ cluster, table, sendAlerts, calls, logQuery }), ruleSupportName);
   const rules = new RuleManager({ ...context, quorum });
   const follow = (): void => rules.followCluster();
   quorum.onChange(follow);

@@ -380,14 +380,13 @@ function startRules(
     readonly tableCheck: TableCheck;
     readonly reportGap: (gap: KnownGap) => void;
   },
-  { nodeId, limits, memoryLimitBytes, layout }: WorkerSettings,
+  { nodeId, limits }: WorkerSettings,
   system: ActorSystem,
   thread: ThreadLink,
 ): RuleGroups {
   const support = thread.remoteRef<RuleSupportMessage>(`/${ruleSupportName}`);
   const sources = new RuleSources({ ...parts, support, limits });
-  const alertBytesMax = memoryLimitBytes && memoryLimitBytes / (layout.workers > 1 ? 8 : 4);
-  return new RuleGroups({ ...parts, alertBytesMax, nodeId, system, support, sources });
+  return new RuleGroups({ ...parts, nodeId, system, support, sources });
 }
 
 function startRemoteStorage(parts: Parts, { layout: { workers }, version }: WorkerSettings): RemoteStorage {

@@ -73,7 +73,6 @@ export class RuleNode {
     const { calls, worker: handlers } = new CallNetwork(clock).add(id);
     const support = system.spawn(
       ruleSupportProps({
-        clock,
         cluster: raft,
         table: { ready: async () => true, ageMs: 0 },
         sendAlerts: async (alerts) => void cluster.posted.push(...alerts),

@@ -56,9 +56,8 @@ export class RuleWorld {
   readonly clock: Clock = {
     nowMs: () => this.nowMs,
     monotonicMs: () => this.nowMs,
-    after: () => {
-      throw new Error('rule groups set no timers');
-    },
+    // Time stands still during an evaluation, so no timer is ever due.
+    after: () => ({ cancel: () => undefined }),
   };
 
   group(

@@ -87,10 +87,10 @@ test('an alert keeps firing while a series limit refuses its possible inputs, an
     await scene.cluster.reload({ policy });
     await feed({ a: 1 }, 1);
     assert.deepEqual(taken(scene), ['OfApp shop fires', 'OfPod shop a fires']);
-    await feed({ b: 1, a: 0 }, 7);
+    await feed({ b: 1, a: 0 }, 4);
     assert.deepEqual(await scene.query('errors'), ['errors shop a 0']);
     assert.deepEqual(taken(scene), ['OfPod shop a resolved']);
-    await feed({ a: 0 }, 6);
+    await feed({ b: 1, a: 0 }, 2);
     assert.deepEqual(taken(scene), ['OfApp shop resolved']);
   });
 });

@@ -1,0 +1,153 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { delay, Registry } from '../../lib/base/index.ts';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
+import type { RuleGroup, RuleGroupDeps } from './group.ts';
+import { createRuleMetrics } from './metrics.ts';
+import { ruleProblems } from './problems.ts';
+import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
+import type { PostedAlert, VectorSample } from './types.ts';
+
+const minute = 60_000;
+const seriesOf = (length: number, prefix = '', value = 0): VectorSample[] =>
+  Array.from({ length }, (_, i) => vector([{ instance: `${prefix}${i}` }, value])).flat();
+const firingIn = ({ alertingRules: [rule] }: RuleGroup): string[] =>
+  rule?.alerts.filter(({ state }) => state === 'firing').map(({ labels }) => labels.get('instance')) ?? [];
+
+test('8,000 alerts that get a new label all start again, and so does one more', async () => {
+  const world = new RuleWorld();
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]));
+  for (const [step, result] of [
+    seriesOf(8_000),
+    seriesOf(8_000, 'new-'),
+    seriesOf(8_001, 'new-'),
+  ].entries()) {
+    world.answers.set('up == 0', result);
+    await world.at(group, step * minute);
+    assert.equal(firingIn(group).length, result.length);
+  }
+  assert.ok(world.sent.some(({ labels }) => labels['instance'] === 'new-8000'));
+  assert.deepEqual(ruleProblems([group]), []);
+});
+
+test('alerts fire after their `for` among thousands that are pending for one evaluation each', async () => {
+  const world = new RuleWorld();
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Errors', forMs: 2 * minute })]));
+  const firing = [];
+  for (let step = 0; step < 5; step++) {
+    world.answers.set('up == 0', [...seriesOf(7_500, `${step}-`), ...seriesOf(step < 2 ? 0 : 20, 'broken-')]);
+    await world.at(group, step * minute);
+    firing.push(firingIn(group).length);
+  }
+  assert.deepEqual(firing, [0, 0, 0, 0, 20]);
+});
+
+const intervalMs = 10_000;
+
+/** A group of a rule with `$value` in a label and a small rule. The leader takes `postMs` for each post of the first. */
+class Storm {
+  readonly world = new RuleWorld();
+  readonly clock = new VirtualClock(0);
+  readonly registry = new Registry();
+  readonly posted: PostedAlert[] = [];
+  readonly group: RuleGroup;
+  series = 2_000;
+  postMs = 8_000;
+
+  constructor(deps: Partial<RuleGroupDeps> = {}) {
+    const { clock } = this;
+    const rules = [
+      ruleConfig({ alert: 'Storm', expr: 'many', labels: { size: '{{ $value }}' } }),
+      ruleConfig({ alert: 'Small', expr: 'one', labels: { size: '{{ $value }}' } }),
+    ];
+    const sendAlerts = async (alerts: readonly PostedAlert[]): Promise<void> => {
+      if (alerts[0]?.labels['alertname'] === 'Storm') await delay(clock, this.postMs);
+      this.posted.push(...alerts);
+    };
+    const metrics = createRuleMetrics(this.registry);
+    this.group = this.world.group(
+      groupConfig(rules, { intervalMs }),
+      {},
+      { clock, sendAlerts, metrics, ...deps },
+    );
+  }
+
+  async pass(ms: number): Promise<void> {
+    const untilMs = this.clock.monotonicMs() + ms;
+    do await new Promise(setImmediate);
+    while (this.clock.runNext(untilMs));
+    this.clock.advance(untilMs - this.clock.monotonicMs());
+  }
+
+  /** Each result has the number of its interval as its value. */
+  async run(intervals: number): Promise<void> {
+    for (let i = 0; i < intervals; i++) {
+      const slotMs = this.clock.nowMs();
+      this.world.answers.set('many', seriesOf(this.series, '', slotMs / intervalMs));
+      this.world.answers.set('one', seriesOf(1, '', slotMs / intervalMs));
+      const evaluated = this.group.evaluate(slotMs, new AbortController().signal);
+      await this.pass(intervalMs);
+      await evaluated;
+      assert.ok(this.group.evaluationDurationMs <= intervalMs / 2);
+    }
+  }
+
+  /** How many firing alerts the rule has posted for each interval's result. */
+  firing(rule: string): string[] {
+    const firing = this.posted.filter(({ labels, isFiring }) => labels['alertname'] === rule && isFiring);
+    return [...Map.groupBy(firing, ({ labels }) => labels['size'])].map(
+      ([size, all]) => `${size}: ${all.length}`,
+    );
+  }
+
+  get status(): string {
+    return String(ruleProblems([this.group]).map(({ code, message }) => `${code}: ${message}`));
+  }
+}
+
+test('a rule whose alerts take longer than its interval rests and renews them, while its group keeps its interval', async () => {
+  const storm = new Storm();
+  // Two posts take 16 s, so the rule rests until 64 s. It then also has 2,000 resolutions, takes 32 s and rests until 198 s.
+  await storm.run(20);
+  assert.deepEqual(storm.firing('Storm'), ['0: 2000', '7: 4000']);
+  assert.equal(storm.firing('Small').length, 20);
+  assert.match(storm.status, /^rules_slow: Rule "Storm" .* runs less often/);
+  assert.match(await storm.registry.metrics(), /^torchring_rule_evaluations_deferred_total{.*} 18$/m);
+  assert.equal(storm.group.alertingRules[0]?.alertCount, 2_000, 'it keeps no resolved alerts');
+  await storm.run(4);
+  assert.equal(storm.firing('Storm').at(-1), '20: 2000', 'the renewal has not prolonged the rest');
+  storm.series = 1;
+  await storm.run(1);
+  assert.deepEqual([firingIn(storm.group), storm.status], [['0'], ''], 'a small result ends the rest');
+});
+
+test('a large rule that keeps up is evaluated at every interval', async () => {
+  const storm = new Storm();
+  storm.postMs = 2_000;
+  await storm.run(3);
+  assert.deepEqual([storm.firing('Storm'), storm.status], [['0: 2000', '1: 2000', '2: 2000'], '']);
+});
+
+test('a rule whose alerts do not fit fails by name, starts none of them, and renews those that it has', async () => {
+  let bytesMax = Number.POSITIVE_INFINITY;
+  const storm = new Storm({ beginCharge: () => (bytes) => assert.ok(bytes <= bytesMax, 'no memory') });
+  storm.postMs = 0;
+  await storm.run(1);
+  bytesMax = 2 ** 20;
+  await storm.run(8);
+  assert.deepEqual(storm.firing('Storm'), ['0: 4000']);
+  assert.equal(storm.firing('Small').length, 9);
+  assert.match(storm.status, /^rules_failing: Rule "Storm" .* 2000 alerts do not fit in memory/);
+});
+
+test('a reload stops the posts of the replaced rule, and its successor sends the rest', async () => {
+  const storm = new Storm();
+  storm.series = 4_000;
+  await storm.run(1);
+  const next = storm.world.group(storm.group.config);
+  next.inherit(storm.group);
+  await storm.pass(minute);
+  assert.deepEqual(storm.firing('Storm'), ['0: 2000']);
+  await storm.world.at(next, intervalMs);
+  assert.equal(storm.world.sent.length, 2_000);
+});
