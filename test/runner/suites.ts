@@ -30,6 +30,12 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['test/simulation/nodes/run.ts'],
     seedOption: '--first',
   },
+  days: {
+    description:
+      'Ordinary days in the simulator, beside a reference evaluator (--seeds, --seed, --size, --with, --without)',
+    program: ['test/simulation/nodes/scenarios/days/run.ts'],
+    seedOption: '--first',
+  },
   'alerting-simulation': {
     description: 'Notifications under faults in the simulator (--seeds, --first, --trace)',
     program: ['test/simulation/nodes/scenarios/alerts/alerting_run.ts'],

@@ -28,6 +28,10 @@ export interface VirtualConfig {
   readonly notificationMs?: number;
   /** The integrations run, so the test must replace their connections. */
   readonly hasRealNotifiers?: boolean;
+  /** Likewise for scrapes, which then do not reach the cluster's own targets. */
+  readonly hasRealScrapeClients?: boolean;
+  /** Called for each log line at the level of a warning or above. */
+  readonly onWarning?: (nodeId: string, message: string) => void;
   /** In place of a node's discovery mechanisms. */
   readonly discoveryOf?: (nodeId: string) => CreateDiscovery;
   /** Called in place of every receiver. */

@@ -61,6 +61,7 @@ import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts
 import { VirtualDisk } from './disk.ts';
 import { type Hardware, virtualMachine } from './hardware.ts';
 import { virtualPorts } from './ports.ts';
+import { realClientsOf } from './real_clients.ts';
 import type { VirtualStreams } from './streams.ts';
 import type { VirtualTargets } from './targets.ts';
 import type { VirtualTransports } from './transport.ts';
@@ -282,7 +283,9 @@ export class VirtualNode {
       onRepairNeeded: () => void stop().finally(() => host.process.hasEnded || this.crashWorker(index)),
       openPorts,
       openListener: async (_, listener) => lines.open(host, listener),
-      createClient: async () => targets.clientOf(host, world.egress),
+      createClient: this.#config.hasRealScrapeClients
+        ? realClientsOf(host)
+        : async () => targets.clientOf(host, world.egress),
     });
     await new Promise<void>((resolve) => deps.clock.enter(resolve));
     this.threads[index] = host.process;
@@ -417,7 +420,11 @@ export class VirtualNode {
       this.#parts.log(
         `${this.id} ${typeof fields === 'string' ? fields : `${text} ${JSON.stringify(fields)}`}`,
       );
-    const logger = { debug: () => undefined, info: write, warn: write, error: write, child: () => logger };
+    const warn = (fields: unknown, text?: string): void => {
+      write(fields, text);
+      this.#config.onWarning?.(this.id, text ?? String(fields));
+    };
+    const logger = { debug: () => undefined, info: write, warn, error: warn, child: () => logger };
     return logger as unknown as Logger;
   }
 

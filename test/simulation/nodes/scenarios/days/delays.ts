@@ -1,0 +1,70 @@
+/** How late a page may be. On an ordinary day, only a failing receiver's pages may be late at all. */
+import {
+  type Day,
+  type Group,
+  isWithin,
+  lookbackMs,
+  minuteMs,
+  type Rule,
+  type Span,
+  secondMs,
+} from './day.ts';
+
+/** To notice that a node is gone, elect a leader, and take over its shards, rule groups and notifications. */
+const failoverMs = 30 * secondMs;
+/** Missing data changes an alert's timing by the lookback at most. */
+const missingDataMs = lookbackMs;
+/** The longest wait before a failed notification is retried, whatever `Retry-After` says. */
+const retryMs = minuteMs;
+
+/** A change of an alert's state within the span may be paged this much later. */
+export interface Delay extends Span {
+  readonly delayMs: number;
+  readonly isForResolutions?: boolean;
+}
+
+/** The delays that the day's disturbances can cause in the state of a rule's alerts. */
+export function stateDelays({ events, copies, jobs }: Day, { intervalMs }: Group, rule: Rule): Delay[] {
+  const delays: Delay[] = events.map(({ kind, atMs, downMs }) => {
+    const lacksData = copies === 1 && kind !== 'join';
+    const delayMs = failoverMs + (lacksData ? missingDataMs : 0) + intervalMs;
+    // Shards move again when a restarted node is back. A `for` that began late also ends late.
+    const lastsMs = (kind === 'restart' ? downMs : 0) + delayMs + rule.forMs + rule.keepFiringForMs;
+    return { fromMs: atMs, toMs: atMs + lastsMs, delayMs };
+  });
+  if (jobs.some(({ name, seriesMax }) => name === rule.job && seriesMax !== undefined)) {
+    const delayMs = missingDataMs + intervalMs;
+    delays.push({ fromMs: 0, toMs: Number.POSITIVE_INFINITY, delayMs, isForResolutions: true });
+  }
+  return delays;
+}
+
+/** When the receiver must know of a change at `timeMs`. */
+export function dueMs(
+  day: Day,
+  { route }: Rule,
+  delays: readonly Delay[],
+  timeMs: number,
+  isFiring: boolean,
+): number {
+  const flushMs = Math.max(route.groupWaitMs, route.groupIntervalMs);
+  const applying = delays.filter(
+    // A change shortly before the span may still be waiting for its flush.
+    ({ fromMs, toMs, isForResolutions }) =>
+      isWithin(timeMs, { fromMs: fromMs - flushMs, toMs }) && !(isFiring && isForResolutions),
+  );
+  let due = timeMs + applying.reduce((sum, { delayMs }) => sum + delayMs, 0) + flushMs;
+  if (route.receiver === 'failing')
+    for (const { fromMs, toMs } of day.receiverOutages)
+      if (fromMs <= due && timeMs < toMs + retryMs) due = Math.max(due, toMs + retryMs + flushMs);
+  return due;
+}
+
+/** Whether the day explains a problem, by its code, or a warning, by its message. */
+export function isExplained({ events, jobs, receiverOutages }: Day, what: string, timeMs: number): boolean {
+  // The nodes of a test have no secret.
+  if (what === 'cluster_unauthenticated' || events.some(({ atMs }) => atMs <= timeMs)) return true;
+  if (/^notifications_failing$|^Notify|notification/i.test(what))
+    return receiverOutages.some(({ fromMs }) => fromMs <= timeMs);
+  return /^series_refused$|limit/.test(what) && jobs.some(({ seriesMax }) => seriesMax !== undefined);
+}
