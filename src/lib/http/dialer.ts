@@ -4,6 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type LookupFunction, Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import type { AllowedHosts } from './allowed_hosts.ts';
+import { checkServerName } from './certificates.ts';
 import { createLookup } from './dns/lookup.ts';
 import { statusText } from './status.ts';
 import { type TlsOptions, withGoDefaults } from './tls.ts';
@@ -94,6 +95,7 @@ export class Dialer {
     this.#secure ??= {
       secureContext: tls.createSecureContext(withGoDefaults(this.tls)),
       rejectUnauthorized: this.tls.rejectUnauthorized,
+      checkServerIdentity: checkServerName,
     };
     // The certificate is checked against `host`. SNI carries neither addresses nor a trailing dot.
     const host = (this.tls.servername ?? hostOf(url)).replace(/\.$|%.*/, '');

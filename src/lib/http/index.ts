@@ -3,6 +3,7 @@ export { AwsCredentialsError } from './aws_credentials.ts';
 export type { AwsSigner } from './aws_sdk.ts';
 export type { AzureIdentity } from './azure_sdk.ts';
 export { azureTokens } from './azure_tokens.ts';
+export { checkServerName, withServerTrust } from './certificates.ts';
 export {
   type CloudLimits,
   type CloudRequest,

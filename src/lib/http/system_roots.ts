@@ -1,6 +1,7 @@
 /** The operating system's certificate authorities. Node.js trusts only its own list unless it is told otherwise. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { pemCertificate } from './certificates.ts';
 
 /** Where distributions keep their bundle. The first one that exists is used. */
 const bundleFiles = [
@@ -12,7 +13,6 @@ const bundleFiles = [
   '/etc/ssl/cert.pem',
 ];
 const certificateDirectories = ['/etc/ssl/certs', '/etc/pki/tls/certs'];
-const pemCertificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 let isLoaded = false;
 

@@ -1,6 +1,7 @@
 /** Converts `tls_config` to Node's TLS options. Its files may change at any time, and are compared by content. */
-import type { SecureContextOptions } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import type { TlsConfig, TlsVersion } from '../config/index.ts';
+import { checkServerName, withServerTrust } from './certificates.ts';
 import { readSecret } from './secret.ts';
 import { trustSystemRoots } from './system_roots.ts';
 
@@ -25,7 +26,7 @@ export const hasTlsFiles = (tls: TlsConfig): boolean =>
   tls.caFile !== '' || tls.certFile !== '' || tls.keyFile !== '';
 
 type ClientTlsOptions = TlsOptions &
-  Pick<SecureContextOptions, 'allowPartialTrustChain' | 'ciphers' | 'secureOptions'>;
+  Pick<ConnectionOptions, 'allowPartialTrustChain' | 'checkServerIdentity' | 'ciphers' | 'secureOptions'>;
 
 /** Options for `tls.connect` and for libraries that pass them on. Rejects as `readTlsConfig` does. */
 export async function tlsOptions(tls: TlsConfig): Promise<ClientTlsOptions> {
@@ -40,6 +41,8 @@ export function withGoDefaults(options: TlsOptions): ClientTlsOptions {
   const level = options.minVersion === 'TLSv1' || options.minVersion === 'TLSv1.1' ? 0 : 1;
   return {
     ...options,
+    ...(options.ca !== undefined && { ca: withServerTrust(options.ca) }),
+    checkServerIdentity: checkServerName,
     // Every configured certificate is a trust anchor, an intermediate or the server's own included.
     allowPartialTrustChain: true,
     ciphers: `${constants.defaultCipherList}:@SECLEVEL=${level}`,

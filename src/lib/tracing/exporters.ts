@@ -1,11 +1,11 @@
 /** The two ways to a collector that `tracing.client_type` names: OTLP over gRPC, and over HTTP with protobuf. */
-import { checkServerIdentity, createSecureContext } from 'node:tls';
+import { createSecureContext } from 'node:tls';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
 import { Client, compressionAlgorithms, credentials, Metadata } from '@grpc/grpc-js';
 import { hostOfServerName, serverNameOf } from '../base/index.ts';
 import { httpClient } from '../config/index.ts';
-import { BodyBeginning, openDispatcher, send, tlsOptions } from '../http/index.ts';
+import { BodyBeginning, checkServerName, openDispatcher, send, tlsOptions } from '../http/index.ts';
 import type { TracingConfig } from './config.ts';
 import type { SpanExporter } from './tracer.ts';
 
@@ -58,7 +58,7 @@ async function openGrpc(config: TracingConfig): Promise<SpanExporter> {
   const { rejectUnauthorized, servername = hostOf(config.endpoint) } = tls;
   const secured = credentials.createFromSecureContext(createSecureContext(tls), {
     rejectUnauthorized,
-    checkServerIdentity: (name, certificate) => checkServerIdentity(hostOfServerName(name), certificate),
+    checkServerIdentity: (name, certificate) => checkServerName(hostOfServerName(name), certificate),
   });
   const client = new Client(config.endpoint, config.insecure ? credentials.createInsecure() : secured, {
     'grpc.default_compression_algorithm':

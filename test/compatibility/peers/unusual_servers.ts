@@ -105,18 +105,31 @@ export async function oauth2Jobs(context: Cleanup): Promise<Jobs> {
   return { formToken: job('form'), plainToken: job('plain'), movedToken: job('moved') };
 }
 
-/** Writes NAME.crt and NAME.key. `root` signs `middle`, which signs `leaf` and `weak`; `other` stands alone. */
+const forLoopback = 'subjectAltName=IP:127.0.0.1';
+const signsCertificates = 'keyUsage=critical,keyCertSign';
+
+/** By name: the issuer, if it is not self-signed, and the extensions. */
+const certificates: Readonly<Record<string, { issuer?: string; extensions?: string[] }>> = {
+  root: {},
+  other: {},
+  middle: { issuer: 'root' },
+  leaf: { issuer: 'middle' },
+  weak: { issuer: 'middle' },
+  wildcard: { issuer: 'middle', extensions: ['subjectAltName=DNS:*.internal,DNS:*,DNS:o*.lan'] },
+  signing: { extensions: [forLoopback, signsCertificates] },
+  anyUse: { extensions: [forLoopback, 'extendedKeyUsage=anyExtendedKeyUsage'] },
+  client: { extensions: [forLoopback, signsCertificates, 'extendedKeyUsage=clientAuth'] },
+  critical: { extensions: [forLoopback, signsCertificates, '1.2.3.4=critical,ASN1:NULL'] },
+  noCa: { extensions: [forLoopback, 'basicConstraints=critical,CA:FALSE'] },
+  forged: { issuer: 'noCa' },
+};
+
+/** Writes NAME.crt and NAME.key. */
 export function writeCertificates(directory: string): void {
-  for (const [name, issuer] of [
-    ['root'],
-    ['other'],
-    ['middle', 'root'],
-    ['leaf', 'middle'],
-    ['weak', 'middle'],
-  ]) {
+  for (const [name, { issuer, extensions = [forLoopback] }] of Object.entries(certificates)) {
     const key = name === 'weak' ? 'rsa:1024' : 'ec -pkeyopt ec_paramgen_curve:P-256';
     const signer = issuer === undefined ? '' : ` -CA ${issuer}.crt -CAkey ${issuer}.key`;
-    const subject = `-subj /CN=${name} -addext subjectAltName=IP:127.0.0.1`;
+    const subject = `-subj /CN=${name} ${extensions.map((one) => `-addext ${one}`).join(' ')}`;
     const command = `req -x509 -nodes -newkey ${key} ${subject} -keyout ${name}.key -out ${name}.crt${signer}`;
     execFileSync('openssl', command.split(' '), { cwd: directory, stdio: 'pipe' });
   }
@@ -154,7 +167,27 @@ export async function tlsJobs(context: Cleanup, directory: string): Promise<Jobs
       setTimeout(() => response.end('1\n'), 20);
     }),
   );
+  const wildcard = await job(createHttpsServer(identity('wildcard'), expose));
+  const named = (name: string): object => ({ ...wildcard, tls_config: { server_name: name } });
+  /** A server that sends its certificate alone. */
+  const trusting = async (name: string, settings: object = {}): Promise<object> => ({
+    ...(await job(createHttpsServer({ key: read(`${name}.key`), cert: read(`${name}.crt`) }, expose))),
+    tls_config: { ca_file: `${name}.crt`, ...settings },
+  });
   return {
+    shortWildcard: named('Oven.internal'),
+    rejectedDeeperName: named('a.oven.internal'),
+    rejectedParentName: named('internal'),
+    rejectedPartialWildcard: named('oven.lan'),
+    rejectedWildcardCa: { ...wildcard, tls_config: { server_name: 'oven.internal', ca_file: 'other.crt' } },
+    signingOnly: await trusting('signing'),
+    anyUse: await trusting('anyUse'),
+    noCa: await trusting('noCa'),
+    rejectedSigningName: await trusting('signing', { server_name: '127.0.0.2' }),
+    rejectedSigningCa: await trusting('signing', { ca_file: 'anyUse.crt' }),
+    rejectedClientUse: await trusting('client'),
+    rejectedCriticalExtension: await trusting('critical'),
+    rejectedIssuer: await trusting('forged', { ca_file: 'noCa.crt' }),
     systemRoot: usual,
     intermediate: { ...usual, tls_config: { ca_file: 'middle.crt' } },
     pinned: { ...usual, tls_config: { ca_file: 'leaf.crt' } },

@@ -2,12 +2,17 @@
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
-import { checkServerIdentity } from 'node:tls';
 import { promisify } from 'node:util';
 import addressparser from 'nodemailer/lib/addressparser';
 import MimeNode from 'nodemailer/lib/mime-node';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
-import { type AllowedHosts, connectTcp, requestErrorText, tlsOptions } from '../../../lib/http/index.ts';
+import {
+  type AllowedHosts,
+  checkServerName,
+  connectTcp,
+  requestErrorText,
+  tlsOptions,
+} from '../../../lib/http/index.ts';
 import { NotifyError } from '../errors.ts';
 import type { EmailConfig } from './email_config.ts';
 import { secretValue } from './notifier.ts';
@@ -138,7 +143,7 @@ export async function sendMail(
     connection: socket,
     host,
     port,
-    tls: { ...tls, checkServerIdentity: (_, peer) => checkServerIdentity(servername || host, peer) },
+    tls: { ...tls, checkServerIdentity: (_, peer) => checkServerName(servername || host, peer) },
     // SNI cannot carry an IP address.
     servername: isIP(servername) === 0 ? servername : '',
     name: config.hello,

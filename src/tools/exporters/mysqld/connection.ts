@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { connect } from 'node:net';
 import type { RowDataPacket, SslOptions } from 'mysql2';
+import { withServerTrust } from '../../../lib/http/index.ts';
 import type { Query } from './collector.ts';
 import type { Section } from './my_cnf.ts';
 
@@ -18,7 +19,7 @@ function tlsSettings(section: Section): SslOptions | undefined {
   const ssl: SslOptions = { rejectUnauthorized: verifies, verifyIdentity: verifies };
   for (const name of ['ca', 'cert', 'key'] as const) {
     const file = section[`ssl-${name}`];
-    if (file) ssl[name] = readFileSync(file);
+    if (file) ssl[name] = name === 'ca' ? withServerTrust(readFileSync(file, 'latin1')) : readFileSync(file);
   }
   return ssl;
 }
