@@ -1,7 +1,7 @@
 export { AggregationGroup } from './aggregation_group.ts';
 export { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
 export { asCanary } from './canary.ts';
-export { withCurrentTemplates } from './compat/linked_templates_0_7.ts';
+export { withCurrentTemplates } from './compat/stored_templates.ts';
 export type {
   AlertmanagerConfig,
   AlertmanagerGlobalConfig,

@@ -175,6 +175,26 @@ test('a summary stays text in every service', async () => {
   );
 });
 
+const summaryIn = async (service: 'discord' | 'teams', summary: string, templates?: string) =>
+  (await notification([alert({}, { summary })], templates).text(use(service))).split(' · ')[0];
+const wikiUrl = 'https://wiki.test/disk_full#first_aid';
+
+test('a URL in a summary stays intact, and the text around it stays text', async () => {
+  for (const url of [wikiUrl, 'http://[::1]:9090/federate?match[]=a_b&c=~d*'])
+    for (const service of ['discord', 'teams'] as const)
+      assert.equal(await summaryIn(service, `See ${url} or ${url}`), `See ${url} or ${url}`);
+  for (const [summary, expected] of [
+    [`a_b <${wikiUrl}> *c* \\`, `a\\_b <${wikiUrl}> \\*c\\* \\\\`],
+    [`[a](${wikiUrl})`, `\\[a\\](${wikiUrl})`],
+    [`${wikiUrl}<@1>`, `${wikiUrl}\\<@1\\>`],
+    [`${wikiUrl}\u00a0[a](b)`, `${wikiUrl}\u00a0\\[a\\](b)`],
+  ] as const)
+    assert.equal(await summaryIn('discord', summary), expected);
+  assert.equal(await summaryIn('teams', '[[a]:](b) [c]: d'), '[[a]\u200b:]\u200b(b) [c]\u200b: d');
+  const stored = readFileSync(new URL('../testing/torchring_0_8.tmpl', import.meta.url), 'utf8');
+  assert.equal(await summaryIn('discord', wikiUrl, stored), wikiUrl);
+});
+
 test("a webhook gets the text beside the fields of Alertmanager's message", async () => {
   const sent = marked('docs/use/ui.md#a');
   const { notification_reason: _, ...standard } = sent.payload;

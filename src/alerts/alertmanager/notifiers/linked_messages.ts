@@ -154,8 +154,15 @@ const message = (style: string): string => `{{ template "torchring.message" dict
 const entities = '"escapes" (list (list "&" "&amp;") (list "<" "&lt;") (list ">" "&gt;"))';
 const angleLink = '"link" " · <%s|%s>"';
 const markdownLink = '"link" " · [%[2]s](%[1]s)"';
-/** Google Chat and Teams have no escapes, but a zero-width space keeps text from becoming a link or a mention. */
-const brokenMarkup = raw`"escapes" (list (list "[<\\]]" "$0\u200b"))`;
+/**
+ * Google Chat and Teams have no escapes, but a zero-width space keeps text from becoming a link or a mention. It follows
+ * a bracket only where that would make or define a link, because URLs have brackets too: `match[]=`, `[::1]:9090`.
+ */
+const brokenMarkup = raw`"escapes" (list (list "<" "<\u200b") (list "][(]" "]\u200b(") (list "]:(\\D|$)" "]\u200b:$1"))`;
+/** What Discord takes for a URL. It reads neither markup nor escapes there. */
+const discordUrl = raw`<?https?://[^\\s\\v\\pZ\\x{feff}<\\\\]+`;
+/** The first pattern passes over URLs, but leaves a backslash after each, which the second removes. */
+const discordEscapes = raw`"escapes" (list (list "(${discordUrl})|([][\\\\*_~|<>#\x60])" "$1\\$2") (list "(${discordUrl})\\\\" "$1"))`;
 const ofFirstAlert = (body: string): string =>
   `\n  {{- $group := . }}{{ with index (or .Alerts.Firing .Alerts) 0 }}${indented(2, body)}\n  {{- end }}`;
 
@@ -165,10 +172,7 @@ const templates = {
     text: `\n  {{- $group := . }}${indented(1, setTitle)}{{ $title }}`,
   },
   slack: { purpose: 'The text in Slack.', text: message(`${angleLink} ${entities}`) },
-  discord: {
-    purpose: 'The text in Discord.',
-    text: message(raw`${markdownLink} "escapes" (list (list "[][\\\\*_~|<>#\x60]" "\\$0"))`),
-  },
+  discord: { purpose: 'The text in Discord.', text: message(`${markdownLink} ${discordEscapes}`) },
   teams: {
     purpose: 'The text in Microsoft Teams.',
     text: message(raw`${markdownLink} ${brokenMarkup} "break" "\n\n"`),

@@ -12,7 +12,7 @@ import {
   type TemplateValue,
   templateFunction,
 } from '../../../lib/template/index.ts';
-import { withCurrentTemplates } from '../compat/linked_templates_0_7.ts';
+import { withCurrentTemplates } from '../compat/stored_templates.ts';
 import type { TemplateFile } from '../config_types.ts';
 import { defaultTemplates } from './default_templates.ts';
 import { linkedTemplateFile, linkedTemplates } from './linked_messages.ts';
