@@ -9,6 +9,7 @@ export {
   diskFiles,
   fileProblem,
   ruleFileChecks,
+  syntaxFeatures,
   validateNotificationTemplate,
 } from './config/config_files.ts';
 export { tracingConfig } from './config/config_sections.ts';

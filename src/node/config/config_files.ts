@@ -54,6 +54,12 @@ function problemOf(check: () => void): string | undefined {
   }
 }
 
+/** For checking a rule file without knowing a node's flags: the features that add syntax. */
+export const syntaxFeatures: readonly string[] = [
+  'promql-experimental-functions',
+  'promql-binop-fill-modifiers',
+];
+
 /**
  * PromQL and templates are checked by the modules that run them. `enabledFeatures` are names of --enable-feature: a
  * rule file may use exactly what an engine with them can evaluate.

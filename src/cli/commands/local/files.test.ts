@@ -181,6 +181,40 @@ test('the files of 0.7.0 get rules/*.yaml, the current templates, and the format
   assert.ok(config.ruleGroups.some(({ name }) => name === 'mine'));
 });
 
+test('a file in rules/*.yaml that is no rule file is named, and does not stop the start', async (context) => {
+  const { start, read, at, edit, load } = directory(context);
+  const rules = (name: string, expr: string) =>
+    `groups: [{name: ${name}, rules: [{alert: A, expr: '${expr}'}]}]`;
+  const skipped = (flags = {}) =>
+    start(flags).notes.map((note) => /(\w+\.yaml) is not loaded/.exec(note)?.[1]);
+  const isLoaded = async (group: string) => (await load()).ruleGroups.some(({ name }) => name === group);
+  start();
+  writeFileSync(at('rules/kustomization.yaml'), 'kind: Kustomization\nresources: [apps.yml]\n');
+  assert.match(start().notes.join(), /kustomization.yaml is not loaded: it has no "groups"/);
+  assert.ok(await isLoaded('apps'));
+
+  // 0.7.0 loaded none of these.
+  writeFileSync(
+    at('prometheus.yml'),
+    read('prometheus.yml').replace(/^rule_files.*/m, 'rule_files: [rules/*.yml]'),
+  );
+  writeFileSync(at('rules/draft.yaml'), rules('draft', 'up =='));
+  writeFileSync(at('rules/mine.yaml'), rules('mine', 'up'));
+  assert.deepEqual(skipped({ scrape: [{ job: 'app', url: new URL('http://localhost:8080') }] }), [
+    'draft.yaml',
+    'kustomization.yaml',
+  ]);
+  assert.ok(await isLoaded('mine'));
+
+  edit('rules/mine.yaml', "'up'", "'up =='");
+  assert.deepEqual(skipped(), ['draft.yaml', 'kustomization.yaml']);
+  await assert.rejects(load(), /mine.yaml/);
+
+  for (const name of ['draft', 'kustomization', 'mine']) rmSync(at(`rules/${name}.yaml`));
+  assert.deepEqual(skipped(), []);
+  assert.match(read('prometheus.yml'), /^rule_files: \[rules\/\*.yml, rules\/\*.yaml\]$/m);
+});
+
 test('--heartbeat adds the rule and its route once, and a new URL replaces the old', async (context) => {
   const { start, read, load } = directory(context);
   for (const flags of [{}, { heartbeat: 'http://old' }, { heartbeat: 'http://new' }, {}]) start(flags);

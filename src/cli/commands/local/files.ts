@@ -12,17 +12,14 @@ import { withHeartbeat, withReceiver, withServiceFormats, withTarget } from './a
 import { isGeneratedConfig } from './compat/generated_0_6.ts';
 import { demoRules } from './demo.ts';
 import { isGiven, type LocalOptions, localNodes } from './layout.ts';
-
-const ruleFiles = 'rule_files: [rules/*.yml, rules/*.yaml]';
-/** The line that 0.7.0 wrote. */
-const formerRuleFiles = /^rule_files: \[rules\/\*\.yml\]$/m;
+import { allRuleFiles, withRuleFiles } from './rule_files.ts';
 
 const prometheusConfig = `# What to scrape. This file is yours: "torchring local" applies each edit when you save it.
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
 
-${ruleFiles}
+${allRuleFiles}
 
 scrape_configs:
   # The nodes of this cluster.
@@ -95,8 +92,8 @@ function keepPrometheusFiles(options: LocalOptions, machine: string | undefined,
   const before = read(path);
   const isNew = before === undefined || isGeneratedConfig(before, options);
   const { scrape = [] } = options;
-  const current = isNew ? prometheusConfig : before.replace(formerRuleFiles, ruleFiles);
-  const text = adding(path, '--scrape', () => scrape.reduce(withTarget, current));
+  const current = withRuleFiles(isNew ? prometheusConfig : before, options.dataPath);
+  const text = adding(path, '--scrape', () => scrape.reduce(withTarget, current.text));
   const targets = {
     'targets/torchring.yml': localNodes(options).map(({ httpPort }) => `localhost:${httpPort}`),
     'targets/node.yml': machine === undefined ? [] : [machine],
@@ -126,7 +123,7 @@ function keepPrometheusFiles(options: LocalOptions, machine: string | undefined,
     notes.push(`${at('rules/apps.yml')} does not exist, so only your own rules can page when an app is down`);
   if (options.heartbeat !== undefined && !/rules\/(\*|watchdog)/.test(text))
     notes.push(`no heartbeat is sent until rule_files in ${path} lists ${watchdogFile}`);
-  return notes;
+  return [...current.notes, ...notes];
 }
 
 export const demoFile = 'rules/demonstration.yml';

@@ -9,14 +9,12 @@ import {
 } from '../../../alerts/rules/index.ts';
 import { counted } from '../../../bulk/migrate/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
-import { ruleFileChecks } from '../../../node/index.ts';
+import { ruleFileChecks, syntaxFeatures } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
 import type { CliOutput } from '../../command.ts';
 import { ownerHeaders, type RuleFile, replayRequest } from './requests.ts';
 
 const deadlineMs = 30_000;
-/** The node decides which of these it allows. */
-const syntaxFeatures = ['promql-experimental-functions', 'promql-binop-fill-modifiers'];
 
 /** Checks the whole file first. Stops at the first group that the node refuses. */
 export async function loadRules(
