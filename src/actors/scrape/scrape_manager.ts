@@ -401,6 +401,7 @@ export class ScrapeManager {
       shard,
       isLocal,
       loop,
+      isUp: () => status.health === 'up',
       fetcher: () => running.route?.pinned,
     });
     const status: TargetStatus = { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 };

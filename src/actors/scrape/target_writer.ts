@@ -18,6 +18,7 @@ interface ScrapedTarget {
   readonly shard: () => number;
   readonly isLocal: boolean;
   readonly loop: () => ScrapeLoop;
+  readonly isUp: () => boolean;
   readonly fetcher: () => string | undefined;
 }
 
@@ -30,7 +31,7 @@ export interface TargetLease {
 
 /** The labels of its series identify a target as a writer. Its address, job and interval may change. */
 export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): TargetLease {
-  const { config, shard, isLocal, loop, fetcher } = scraped;
+  const { config, shard, isLocal, loop, isUp, fetcher } = scraped;
   const { publicLabels, intervalMs } = scraped.target;
   const id = writerId(...publicLabels.flat);
   const canChangeLabels = config.honorLabels || config.metricRelabelConfigs.length > 0;
@@ -53,6 +54,7 @@ export function openTargetWriter(staleness: Staleness, scraped: ScrapedTarget): 
       return shard();
     },
     describe,
+    isUp,
     exposes: () => {
       const keys = new Set(
         loop()

@@ -55,6 +55,7 @@ for (const writer of writers) {
           isNewestOnly
             ? counted
             : [{ ...(series[0] as SeriesColumns), timestamps: Float64Array.of(10_000, 20_000) }],
+        isComplete: () => true,
         isRuleResult: () => false,
       });
       assert.equal(markers?.refs.length, 4096);
@@ -79,6 +80,7 @@ test('no staleness marker is written after a scrape that has been deleted', asyn
           ...series.slice(1, 2),
         ];
       },
+      isComplete: () => true,
       isRuleResult: () => false,
     };
     return (await replacedSeries(search, { completedMs: 20_000, firstMs: 20_000 }))?.refs.length ?? 0;

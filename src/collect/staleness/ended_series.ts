@@ -44,6 +44,8 @@ export interface Search {
   readonly nowMs: number;
   readonly lookbackMs: number;
   readonly read: ReadSeries;
+  /** Whether all reads so far were complete. */
+  readonly isComplete: () => boolean;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** Rule results can have all labels of a target, and by chance its timestamps. */
@@ -55,9 +57,13 @@ export interface Successor {
   readonly completedMs: number;
   /** The successor has itself marked the series that ended after this run. */
   readonly firstMs: number;
-  /** For series with exposed timestamps, which do not show the run that wrote them. */
+  /** For series whose stored samples do not show their last run: they have exposed timestamps, or are read in part. */
   readonly exposes?: () => (labels: Labels) => boolean;
+  readonly isUp?: (() => boolean) | undefined;
 }
+
+/** Proven markers hold whatever an incomplete read has missed. */
+export type Markers = WriteBatch & { readonly isProven?: boolean };
 
 export interface Leftovers {
   readonly markers: WriteBatch;
@@ -98,9 +104,9 @@ export async function scrapeTimes(writer: TargetWriter, search: Search): Promise
 }
 
 /** Markers for the series that were written before the successor's run, and not by it. */
-export async function replacedSeries(search: Search, successor: Successor): Promise<WriteBatch | undefined> {
+export async function replacedSeries(search: Search, successor: Successor): Promise<Markers | undefined> {
   const { writer } = search;
-  const { completedMs, firstMs, exposes } = successor;
+  const { completedMs, firstMs, exposes, isUp } = successor;
   const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
   if (times !== undefined && !((times[0] ?? firstMs) < firstMs)) return undefined;
   // A deletion has removed the successor's scrape, so it does not show which series have ended.
@@ -109,15 +115,18 @@ export async function replacedSeries(search: Search, successor: Successor): Prom
   const runs = runsOf(writer, times);
   const markers = new WriteBatchBuilder();
   let isExposed: ((labels: Labels) => boolean) | undefined;
-  await forEachPaced(await liveSeries(search), search, (series) => {
+  const live = await liveSeries(search);
+  // An incomplete read does not show when a series ended, but the target's own response shows that it has.
+  const isProven = !search.isComplete() && writer.kind === 'target' && !writer.isShared && isUp?.() === true;
+  await forEachPaced(live, search, (series) => {
     const timeMs = newestMs(series);
     if (timeMs >= completedMs) return;
-    if (hasExposedTimestamps(writer)) {
+    if (hasExposedTimestamps(writer) || (isProven && runs.has(timeMs))) {
       isExposed ??= exposes?.();
       if (isExposed?.(series.labels) === false) mark(markers, series, completedMs);
     } else if (runs.has(timeMs)) mark(markers, series, Math.min(runs.after(timeMs), completedMs));
   });
-  return markers.finish();
+  return { ...markers.finish(), isProven };
 }
 
 /** Markers for the series of a writer that has no successor. Runs of the last interval are left alone. */

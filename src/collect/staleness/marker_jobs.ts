@@ -9,7 +9,7 @@ import {
   pause,
 } from '../../lib/base/index.ts';
 import type { Labels, SeriesColumns, WriteBatch } from '../../lib/model/index.ts';
-import type { Search, SeriesRequest } from './ended_series.ts';
+import type { Markers, Search, SeriesRequest } from './ended_series.ts';
 import type { Writer } from './writer.ts';
 
 export interface MarkerDeps {
@@ -27,7 +27,7 @@ export interface MarkerDeps {
   readonly append: (markers: WriteBatch, lastDeletion: number) => Promise<void>;
 }
 
-type Find = (search: Search) => Promise<WriteBatch | undefined>;
+type Find = (search: Search) => Promise<Markers | undefined>;
 
 /** Limits the writers whose ended series are searched at once, because markers are less urgent than a busy worker's other work. */
 const window = { targetMs: 100, min: 2, max: 8, lateMs: 2_000 };
@@ -97,7 +97,7 @@ export class MarkerJobs {
     }
   }
 
-  /** Withholds the markers of an incomplete read: the missing part may have newer samples, which they would replace. */
+  /** Withholds the unproven markers of an incomplete read: the missing part may have newer samples, which they would replace. */
   async #attempt(
     writer: Writer,
     find: Find,
@@ -124,12 +124,13 @@ export class MarkerJobs {
         nowMs: clock.nowMs(),
         lookbackMs,
         read,
+        isComplete: () => isComplete,
         clock,
         signal,
         isRuleResult,
       });
       if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) {
-        if (!isComplete) return 'withheld';
+        if (!isComplete && markers.isProven !== true) return 'withheld';
         for (let from = 0; from < markers.refs.length; from += markersAtOnce) {
           if (from > 0) await nextTurn(clock);
           await append(pieceOf(markers, from), lastDeletion);

@@ -197,6 +197,19 @@ test('markers wait for a complete read, since the missing part may have newer sa
   assert.deepEqual(world.markers, ['ended@4000']);
 });
 
+test("a target's own response ends a series despite an incomplete read, but a failed scrape does not", async () => {
+  for (const isUp of [true, false]) {
+    const { world } = await scrapedOnce(['live', 'ended']);
+    await world.scrape(undefined, ['live']);
+    world.hidden = 'live';
+    const exposes = () => (labels: Labels) => isUp && labels.get('__name__') === 'live';
+    const spec = { id: target.id, shard: 0, describe: () => target, exposes, isUp: () => isUp };
+    await world.scrape(world.takeOver().open(spec), ['live'], 90_000);
+    // The marker is at the successor's scrape, since the missing part may have samples until then.
+    assert.deepEqual(world.markers, isUp ? ['ended@14000'] : []);
+  }
+});
+
 test('markers carry the deletion number from before their reads, so that a later deletion removes them', async () => {
   const { world } = await scrapedOnce(['live', 'ended']);
   world.takeOver();

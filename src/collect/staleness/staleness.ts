@@ -35,14 +35,13 @@ export interface WriterLists {
   set(shard: number, id: string, text: string): Promise<void>;
 }
 
-export interface WriterSpec {
+export interface WriterSpec extends Pick<Successor, 'exposes' | 'isUp'> {
   readonly id: string;
   /** A split changes it. */
   readonly shard: number;
   readonly describe: () => Writer;
   /** For a target that this node scrapes whichever node owns the shard. It is not listed. */
   readonly isLocal?: boolean;
-  readonly exposes?: Successor['exposes'];
 }
 
 /** Held by a writer for as long as it runs in this worker. */
@@ -243,9 +242,9 @@ export class Staleness {
     if (isPast && running.searchesLeft !== notStarted) return undefined;
     running.searchesLeft = Math.min(running.searchesLeft, searchesAfterStart[writer.kind]) - (isPast ? 0 : 1);
     if (running.searchesLeft === 0) running.former = undefined;
-    const { exposes } = instance.spec;
+    const { exposes, isUp } = instance.spec;
     const isAlone = exposes !== undefined && running.instances.length === 1;
-    const successor = { completedMs: untilMs, firstMs: running.firstMs, ...(isAlone && { exposes }) };
+    const successor = { completedMs: untilMs, firstMs: running.firstMs, ...(isAlone && { exposes, isUp }) };
     return Promise.allSettled(writers.map((one) => this.#markReplaced(one, successor)));
   }
 

@@ -260,7 +260,12 @@ export const testedMutations: readonly Mutation[] = [
     'regression',
     'src/collect/staleness/staleness.test.ts',
     ['markers miss a former schedule', 'collect/staleness/staleness', 'rescheduled ?? ', ''],
-    ['markers follow an incomplete read', 'collect/staleness/marker_jobs', 'if (!isComplete)', 'if (false)'],
+    [
+      'markers follow an incomplete read',
+      'collect/staleness/marker_jobs',
+      'if (!isComplete &&',
+      'if (false &&',
+    ],
   ),
   ...noticedBy(
     'regression',
