@@ -83,8 +83,9 @@ export class PeerRequests {
     switch (request.kind) {
       case requestKinds.appends:
         return this.#fenced(request, () => this.#append(request));
+      case requestKinds.part:
       case requestKinds.write:
-        return this.#fenced(request, () => this.#parts.partWriter.serve(request));
+        return this.#fenced(request, () => this.#parts.partWriter.serve(request, context.signal));
       case requestKinds.replicate:
         return this.#replicate(request);
       case requestKinds.probe:

@@ -6,6 +6,7 @@
  */
 
 import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../../lib/model/index.ts';
+import { type Fingerprinter, fingerprintBytes, fingerprintedSeries, skipLabels } from './fingerprints.ts';
 import { knownFields } from './known_fields.ts';
 import { noRequest, ProtoReader } from './proto_reader.ts';
 import { readExemplar, readMetadata } from './read_extras.ts';
@@ -48,11 +49,26 @@ function labelEnd(body: Uint8Array, start: number, end: number): number {
   );
 }
 
+/** A part from another worker, whose series may have fingerprints in place of labels. */
+export type DecodedPart =
+  | (DecodedRemoteWrite & {
+      /** A fingerprint would not have done for some of its series. */
+      readonly neededLabels: boolean;
+    })
+  /** The positions of the fields whose fingerprints are unknown. Nothing was decoded. */
+  | { readonly missing: readonly number[] };
+
+/** The spellings of a part's fingerprints, in their order. Decoding is synchronous, so all decoders of a thread share it. */
+const spellings: number[] = [];
+
 export class RemoteWriteDecoder {
   readonly #options: RemoteWriteOptions;
   readonly #assembly: WriteAssembly;
   readonly #texts: TextCache;
   #reader = noRequest;
+  /** Defined while a part from another worker is read. */
+  #fingerprinter: Fingerprinter | undefined;
+  #neededLabels = false;
   // The series being read.
   #pairs: [name: string, value: string][] = [];
   #fault: string | undefined;
@@ -71,7 +87,41 @@ export class RemoteWriteDecoder {
   /** As `decode`, for a request that is not compressed. */
   decodeRequest(bytes: Uint8Array): DecodedRemoteWrite {
     if (this.#assembly.isCacheObsolete) this.#assembly.forget();
+    return this.#read(bytes, undefined);
+  }
+
+  /** As `decodeRequest`. The cache learns the fingerprints of the series that come with their labels. */
+  decodePart(bytes: Uint8Array, fingerprinter: Fingerprinter): DecodedPart {
+    if (this.#assembly.isCacheObsolete) this.#assembly.forget();
+    const missing = this.missingIn(bytes);
+    if (missing.length > 0) return { missing };
+    this.#neededLabels = false;
+    return { ...this.#read(bytes, fingerprinter), neededLabels: this.#neededLabels };
+  }
+
+  /** The positions of the part's fields whose fingerprints are unknown. */
+  missingIn(bytes: Uint8Array): number[] {
+    const reader = new ProtoReader(bytes);
+    const { known } = this.#assembly;
+    const missing: number[] = [];
+    for (let position = 0, found = 0, last = -1, end = bytes.length; reader.at < end; position++) {
+      const tag = reader.tag(end);
+      if (tag !== fingerprintedSeries) {
+        reader.skip(tag, end);
+        continue;
+      }
+      const seriesEnd = reader.window(end);
+      last = known.findFingerprint(reader.view, reader.at, last);
+      if (last < 0) missing.push(position);
+      else spellings[found++] = last;
+      reader.seek(seriesEnd);
+    }
+    return missing;
+  }
+
+  #read(bytes: Uint8Array, fingerprinter: Fingerprinter | undefined): DecodedRemoteWrite {
     this.#assembly.begin();
+    this.#fingerprinter = fingerprinter;
     this.#reader = new ProtoReader(bytes);
     try {
       return this.#readRequest();
@@ -83,9 +133,11 @@ export class RemoteWriteDecoder {
   #readRequest(): DecodedRemoteWrite {
     const reader = this.#reader;
     const end = reader.length;
-    while (reader.at < end) {
+    for (let found = 0; reader.at < end; ) {
       const tag = reader.tag(end);
       if (tag === requestSeries) this.#readSeries(reader.window(end));
+      else if (tag === fingerprintedSeries && this.#fingerprinter !== undefined)
+        this.#readFingerprinted(reader.window(end), spellings[found++] as number);
       else if (tag === requestMetadata) this.#readMetadata(reader.window(end));
       else reader.skipUnknown(tag, end, knownFields.writeRequest);
     }
@@ -117,11 +169,33 @@ export class RemoteWriteDecoder {
     ) {
       series = known.take();
     } else {
-      labelsEnd = this.#labelsEnd(start, end);
+      skipLabels(reader, end);
+      labelsEnd = reader.at;
       series = known.find(reader.bytes, start, labelsEnd);
     }
     if (series < 0) this.#beginLabels(start);
     else reader.seek(labelsEnd);
+    const isWhole = this.#readFields(labelsEnd, end);
+    const isCached = series >= 0 && isWhole;
+    if (isCached) assembly.keepSeries(series, firstSample);
+    const hasSpelling = isCached || this.#keepNew(start, isWhole ? labelsEnd : -1, end, firstSample);
+    if (this.#fingerprinter === undefined) return;
+    if (!hasSpelling || known.addFingerprint(this.#fingerprinter, reader.view, start, labelsEnd))
+      this.#neededLabels = true;
+  }
+
+  #readFingerprinted(end: number, spelling: number): void {
+    const assembly = this.#assembly;
+    const firstSample = assembly.columns.count;
+    this.#reader.seek(this.#reader.at + fingerprintBytes);
+    this.#readFields(0, end);
+    assembly.keepSeries(assembly.known.takeSpelling(spelling), firstSample);
+  }
+
+  /** Reads the rest of a series. Returns false if it has labels after `labelsEnd`. */
+  #readFields(labelsEnd: number, end: number): boolean {
+    const reader = this.#reader;
+    const assembly = this.#assembly;
     assembly.readUsualSamples(reader, end);
     let isWhole = true;
     while (reader.at < end) {
@@ -136,24 +210,11 @@ export class RemoteWriteDecoder {
       else if (tag === seriesExemplar) this.#readSeriesExemplar(reader.window(end));
       else reader.skipUnknown(tag, end, knownFields.series);
     }
-    if (series >= 0 && isWhole) this.#assembly.keepSeries(series, firstSample);
-    else this.#keepNew(start, isWhole ? labelsEnd : -1, end, firstSample);
+    return isWhole;
   }
 
-  /** The end of the label fields at the start of a series. */
-  #labelsEnd(start: number, end: number): number {
-    const reader = this.#reader;
-    const { bytes } = reader;
-    reader.seek(start);
-    while (reader.at < end && bytes[reader.at] === seriesLabel) {
-      reader.seek(reader.at + 1);
-      reader.seek(reader.window(end));
-    }
-    return reader.at;
-  }
-
-  /** `labelsEnd` is negative when labels follow other fields. Such an encoding is not cached. */
-  #keepNew(start: number, labelsEnd: number, end: number, firstSample: number): void {
+  /** `labelsEnd` is negative when labels follow other fields. Such an encoding is not cached. Returns whether this one is. */
+  #keepNew(start: number, labelsEnd: number, end: number, firstSample: number): boolean {
     const { known } = this.#assembly;
     if (labelsEnd < 0) this.#readLabelsAnew(start, end);
     const sorted = sortedLabels(this.#pairs, this.#fault);
@@ -163,6 +224,7 @@ export class RemoteWriteDecoder {
     else if (labels === false) this.#assembly.dropSeries(firstSample);
     else if (labelsEnd < 0) this.#assembly.keepSeries(known.intern(labels), firstSample);
     else this.#assembly.keepSeries(known.add(this.#reader.bytes, start, labelsEnd, labels), firstSample);
+    return labels instanceof Labels && labelsEnd >= 0 && !known.isFull;
   }
 
   /** The leading labels may have been skipped as a cache hit. */

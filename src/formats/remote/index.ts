@@ -6,6 +6,7 @@ export { RemoteWriteDecoder, type RemoteWriteOptions } from './decode_write.ts';
 export { RemoteWrite2Decoder, type RemoteWrite2Options } from './decode_write2.ts';
 export { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 export { FederateBody } from './federate/body.ts';
+export { Fingerprinter, withFingerprints } from './fingerprints.ts';
 export { loadOtlp } from './load_otlp.ts';
 export { createRemoteWriteMetrics, type RemoteWriteMetrics } from './metrics.ts';
 export type { OtlpBody } from './otlp/body.ts';

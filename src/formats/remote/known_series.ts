@@ -1,6 +1,7 @@
 /**
  * A cache of series, keyed by the raw bytes of their labels, so that a repeated series costs one comparison (or one
  * hash and one comparison) and no string. Several encodings ("spellings") may mean the same label set.
+ * The cache also has each series' shard, and its reference in that shard's store.
  *
  * A full cache admits nothing new: senders repeat their series in a cycle, in which eviction would make every lookup a miss.
  * Further series get numbers that are valid for one request.
@@ -8,13 +9,15 @@
 import {
   type LabelSets,
   LabelSetTable,
-  Labels,
+  type Labels,
   LabelsIndex,
   NumberedLabelSets,
   type PieceEnd,
   PieceTable,
   type RosterOwner,
+  type SeriesPlacement,
 } from '../../lib/model/index.ts';
+import { type Fingerprinter, FingerprintTable } from './fingerprints.ts';
 
 const columnSizeMin = 256;
 /** A series that no request has named while the timestamps advanced this far has ended. */
@@ -44,10 +47,10 @@ export class KnownSeries implements RosterOwner {
   /** Per series: its place in the batch of the request noted beside it. */
   #place: Int32Array = new Int32Array(columnSizeMin);
   #placeRequest: Int32Array = new Int32Array(columnSizeMin);
-  /** Per series: see LabelSets.targets. */
-  #target: Int32Array = new Int32Array(columnSizeMin);
-  readonly #targets: LabelSetTable;
-  #lastTarget = { job: '', instance: '', number: 0 };
+  /** Per series: the shard that its reference belongs to, or its complement until `#placement` has confirmed it. */
+  #shard: Int32Array = new Int32Array(columnSizeMin);
+  #placement: SeriesPlacement | undefined;
+  readonly #fingerprints = new FingerprintTable();
   /** The series of the current request that are not cached. Defined once the cache is full. */
   #uncached: LabelsIndex | undefined;
   #misses = 0;
@@ -62,13 +65,12 @@ export class KnownSeries implements RosterOwner {
   constructor(seed: number, labelEnd: PieceEnd | undefined) {
     this.#keys = new PieceTable(seed, labelEnd);
     this.#labelSets = new LabelSetTable(seed);
-    this.#targets = new LabelSetTable(seed);
   }
 
   get heldBytes(): number {
     const sets = this.#labelSets;
     const keyBytes = this.#keys.heldBytes + this.attachedBytes + this.rosterSeries * rosterBytes;
-    return keyBytes + sets.heldBytes + sets.size * columnBytes + this.#targets.heldBytes;
+    return keyBytes + sets.heldBytes + sets.size * columnBytes + this.#fingerprints.heldBytes;
   }
 
   get size(): number {
@@ -100,10 +102,31 @@ export class KnownSeries implements RosterOwner {
 
   labelSets(ids: Int32Array): LabelSets {
     const uncached = this.#uncached;
-    const targets = new Int32Array(ids.length);
-    for (let i = 0; i < ids.length; i++) targets[i] = this.#target[ids[i] as number] as number;
     const isTransient = this.isFull || this.#labelSets.size > rosterSeriesMax;
-    return new NumberedLabelSets(ids, (series) => this.labels(series, uncached), { targets, isTransient });
+    const by = this.#placement;
+    const shards = new Int32Array(ids.length);
+    for (let i = 0; i < ids.length; i++) shards[i] = this.#shard[ids[i] as number] as number;
+    const hints = { placed: by && { by, shards }, isTransient };
+    return new NumberedLabelSets(ids, (series) => this.labels(series, uncached), hints);
+  }
+
+  get placement(): SeriesPlacement | undefined {
+    return this.#placement;
+  }
+
+  /** Each series is placed again when it is next sent, since placing all at once would block the thread. */
+  set placement(placement: SeriesPlacement | undefined) {
+    this.#placement = placement;
+    const shards = this.#shard;
+    for (let series = 0; series < this.size; series++)
+      if ((shards[series] as number) >= 0) shards[series] = ~(shards[series] as number);
+  }
+
+  /** A series that has changed its shard loses its reference, which could mean another series in that shard's store. */
+  #placeAgain(series: number, placement: SeriesPlacement): void {
+    const shard = placement.shardOf(this.labels(series));
+    if (shard !== ~(this.#shard[series] as number)) this.#storeRef[series] = -1;
+    this.#shard[series] = shard;
   }
 
   storeRef(series: number): number {
@@ -135,6 +158,8 @@ export class KnownSeries implements RosterOwner {
     if (this.#placeRequest[series] === this.#request) return this.#place[series] as number;
     this.#placeRequest[series] = this.#request;
     this.#place[series] = next;
+    if ((this.#shard[series] as number) < 0 && this.#placement !== undefined)
+      this.#placeAgain(series, this.#placement);
     return next;
   }
 
@@ -168,6 +193,24 @@ export class KnownSeries implements RosterOwner {
     return this.#seriesOf[key] as number;
   }
 
+  /** The spelling with the fingerprint at `at`, or -1. It is probably the one after `before`. */
+  findFingerprint(body: DataView, at: number, before: number): number {
+    return this.#fingerprints.find(body, at, before + 1);
+  }
+
+  takeSpelling(spelling: number): number {
+    this.#last = spelling;
+    return this.#seriesOf[spelling] as number;
+  }
+
+  /** For the spelling that was just found or added, at `body[start, end)`. Returns whether it lacked a fingerprint. */
+  addFingerprint(fingerprinter: Fingerprinter, body: DataView, start: number, end: number): boolean {
+    if (this.#fingerprints.has(this.#last)) return false;
+    fingerprinter.take(body, start, end);
+    this.#fingerprints.add(this.#last, fingerprinter.result);
+    return true;
+  }
+
   /** Adds a spelling that is not there; returns its series. */
   add(body: Uint8Array, start: number, end: number, labels: Labels): number {
     if (this.isFull) return this.intern(labels);
@@ -190,26 +233,13 @@ export class KnownSeries implements RosterOwner {
     if (series < before) return series;
     if (series === this.#storeRef.length) {
       this.#storeRef = doubled(this.#storeRef);
-      this.#target = doubled(this.#target);
+      this.#shard = doubled(this.#shard);
       this.#place = doubled(this.#place);
       this.#placeRequest = doubled(this.#placeRequest);
     }
     this.#storeRef[series] = -1;
-    if (!this.isFull) this.#target[series] = this.#targetOf(labels);
+    this.#shard[series] = this.#placement?.shardOf(labels) ?? 0;
     return series;
-  }
-
-  #targetOf(labels: Labels): number {
-    const instance = labels.get('instance');
-    const job = labels.get('job');
-    if (instance === '') return 0;
-    if (instance !== this.#lastTarget.instance || job !== this.#lastTarget.job)
-      this.#lastTarget = {
-        job,
-        instance,
-        number: 1 + this.#targets.add(Labels.fromRecord({ instance, job })),
-      };
-    return this.#lastTarget.number;
   }
 }
 

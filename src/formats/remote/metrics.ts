@@ -9,6 +9,7 @@ export interface RemoteWriteMetrics {
   /** Samples that were refused for good, by protocol. */
   readonly refused: Counter<'protocol'>;
   readonly failedForwards: Counter<'reason'>;
+  readonly resentParts: Counter;
 }
 
 export function createRemoteWriteMetrics(registry: Registry): RemoteWriteMetrics {
@@ -31,9 +32,14 @@ export function createRemoteWriteMetrics(registry: Registry): RemoteWriteMetrics
       labelNames: ['protocol'],
       registers,
     }),
+    resentParts: new Counter({
+      name: 'torchring_remote_write_resent_parts_total',
+      help: 'Parts of requests that were forwarded again with labels, because their owner did not know all of their series.',
+      registers,
+    }),
     failedForwards: new Counter({
       name: 'torchring_remote_write_failed_forwards_total',
-      help: 'Parts of requests that could not be forwarded to their owner and were routed again, by reason.',
+      help: 'Parts of requests that could not be forwarded to their owner and were routed again or refused, by reason.',
       labelNames: ['reason'],
       registers,
     }),

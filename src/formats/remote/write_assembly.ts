@@ -21,6 +21,7 @@ import {
   noteStoreRefs,
   type PieceEnd,
   RosterBuilder,
+  type SeriesPlacement,
   type WriteBatch,
   withStartZeros,
 } from '../../lib/model/index.ts';
@@ -67,6 +68,8 @@ export interface AssemblyOptions {
   /** The memory that the series cache may take now. */
   readonly cacheBytes?: () => number;
   readonly findsCollisions?: boolean;
+  /** Returns the same object for as long as no series changes its shard. */
+  readonly placement?: () => SeriesPlacement;
 }
 
 export interface DecodedRemoteWrite {
@@ -111,6 +114,12 @@ class SeriesMemory {
     }
   }
 
+  follow(placement: SeriesPlacement | undefined): void {
+    if (placement === this.known.placement) return;
+    this.known.placement = placement;
+    for (const first of this.rosters.keys()) this.#forget(first);
+  }
+
   #forget(first: number): void {
     this.known.rosterSeries -= this.rosters.get(first)?.ids.length ?? 0;
     this.rosters.delete(first);
@@ -122,6 +131,7 @@ export class WriteAssembly {
   readonly #newMemory: () => SeriesMemory;
   readonly #budgetBytes: () => number;
   readonly #findsCollisions: boolean;
+  readonly #placement: AssemblyOptions['placement'];
   #lastSeriesCount = 0;
   /** The origin of the series of each batch that is in use. */
   readonly #origins = new WeakMap<
@@ -145,6 +155,7 @@ export class WriteAssembly {
   constructor(options: AssemblyOptions, labelEnd?: PieceEnd) {
     const { hashSeed, cacheBytes = () => cacheBytesMax, findsCollisions = false } = options;
     this.#findsCollisions = findsCollisions;
+    this.#placement = options.placement;
     this.#newMemory = () => new SeriesMemory(hashSeed, labelEnd);
     this.#budgetBytes = () => Math.min(cacheBytes(), cacheBytesMax);
     this.#memory = this.#newMemory();
@@ -167,6 +178,7 @@ export class WriteAssembly {
   /** Starts a batch. */
   begin(): void {
     this.columns.begin();
+    this.#memory.follow(this.#placement?.());
     this.#memory.known.beginRequest(this.#budgetBytes());
     this.#memory.roster.begin(undefined);
     this.#exemplars = [];
@@ -209,7 +221,9 @@ export class WriteAssembly {
   settled(batch: WriteBatch, isHeld: boolean): void {
     const origin = this.#origins.get(batch);
     this.#origins.delete(batch);
-    if (origin !== undefined) noteStoreRefs(origin.roster, origin.memory.known);
+    // Under a former placement, the references may be those of other shards.
+    if (origin !== undefined && batch.series.placed?.by === origin.memory.known.placement)
+      noteStoreRefs(origin.roster, origin.memory.known);
     if (!isHeld) this.columns.release(batch);
   }
 

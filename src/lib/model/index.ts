@@ -74,7 +74,12 @@ export {
 } from './labels/label_cache.ts';
 export { sortByLabels } from './labels/label_order.ts';
 export { labelSetBytes, labelTextBytes, seriesPage, textPage } from './labels/label_pages.ts';
-export { type LabelSets, LabelSetTable, NumberedLabelSets } from './labels/label_sets.ts';
+export {
+  type LabelSets,
+  LabelSetTable,
+  NumberedLabelSets,
+  type SeriesPlacement,
+} from './labels/label_sets.ts';
 export {
   compareBytes,
   DuplicateLabelError,

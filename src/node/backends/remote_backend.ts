@@ -195,7 +195,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     if (bytes > bodyBytesMax) return { status: 400, message: tooLargeText(bodyBytesMax), ...nothingWritten };
     const work = { source: sender.source, name: sender.name, cost: requestCost + bytes };
     const response = await unlessUnavailable(() =>
-      writes.pass(work, sender.waitMaxMs, signal, () => write(this.#routing.for(bytes))),
+      writes.pass(work, sender.waitMaxMs, signal, () => this.#routing.run(bytes, write)),
     );
     return this.#counted(permit, response);
   }

@@ -331,7 +331,7 @@ function restarter({ onRepairNeeded }: WorkerDeps): (path: string) => void {
 }
 
 function receiveWrites(
-  parts: Pick<Parts, 'view' | 'router' | 'clock' | 'registry'>,
+  parts: Pick<Parts, 'view' | 'router' | 'clock' | 'registry' | 'log'>,
   { memoryLimitBytes = 0, layout }: WorkerSettings,
 ) {
   const memoryBytes = memoryLimitBytes / layout.workers;

@@ -16,6 +16,7 @@ import {
   metricNameLabel,
   NumberedLabelSets,
   placementShard,
+  type SeriesPlacement,
   type WriteBatch,
   xxHash64Words,
 } from '../../lib/model/index.ts';
@@ -35,17 +36,16 @@ interface PartPlan {
 }
 
 interface SplitPlan {
-  /** The shard count that the plan was made for. */
+  /** The number of shards, and the table version of the placement rules, that the plan was made for. */
   readonly shards: number;
-  /** The table version of the placement rules that the plan was made for. */
-  readonly placedSince: number;
+  readonly since: number;
   /** The shard that has all series; the columns are empty then. */
   readonly only: number | undefined;
   readonly parts: readonly PartPlan[];
   /** Per series of the batch: its part, and its place there. */
   readonly partOf: Uint32Array;
   readonly placeIn: Uint32Array;
-  /** 1 for each series that a placement rule moves out of its target's shard. Undefined if there is none. */
+  /** 1 for each series whose shard is not the one for which its sender caches a reference. Undefined if there is none. */
   readonly away: Uint8Array | undefined;
 }
 
@@ -96,8 +96,8 @@ export class BatchSplitter {
   }
 
   /**
-   * Copies the references that the stores wrote into the parts back to the batch, whose sender may cache them. That
-   * cache outlives a change of placement rules, so it only gets references that are harmless in any shard's store.
+   * Copies the references that the stores wrote into the parts back to the batch, whose sender may cache them. A
+   * reference may mean another series in another store, so the sender only gets those of the shards that it expects.
    */
   noteStoreRefs({ series, storeRefs }: WriteBatch): void {
     const plan = this.#plans.get(series);
@@ -136,11 +136,9 @@ export class BatchSplitter {
     return merged;
   }
 
-  #knownPlan({ series }: WriteBatch, { shards, placement }: ShardTable): SplitPlan | undefined {
+  #knownPlan({ series }: WriteBatch, table: ShardTable): SplitPlan | undefined {
     const known = this.#plans.get(series);
-    return known?.shards === shards.length && known.placedSince === (placement?.since ?? 0)
-      ? known
-      : undefined;
+    return known !== undefined && isPlacementOf(known, table) ? known : undefined;
   }
 
   *#plan(batch: WriteBatch, table: ShardTable): Steps<SplitPlan> {
@@ -150,68 +148,100 @@ export class BatchSplitter {
   }
 }
 
-function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
+export const isPlacementOf = (
+  { shards, since }: Pick<SeriesPlacement, 'shards' | 'since'>,
+  table: ShardTable,
+): boolean => shards === table.shards.length && since === (table.placement?.since ?? 0);
+
+interface Placed extends Pick<SplitPlan, 'away'> {
+  /** By series. */
+  readonly shardOf: Int32Array;
+}
+
+/** A sender that caches no shards has the references of its targets' shards. */
+function* placeByLabels(series: LabelSets, table: ShardTable): Steps<Placed> {
   const placer = new Placer(table);
-  const { length } = series;
-  /** By shard, the starts and ends of its runs of adjacent series. */
-  const runs = new Map<number, number[]>();
-  let away: Uint8Array | undefined;
-  for (let from = 0, step = 0; from < length; step++) {
-    const shard = placer.shardOf(series.at(from) as Labels);
-    const to = placer.hasRule ? from + 1 : targetEnd(series, from);
-    const own = runs.get(shard) ?? [];
-    if (to === length) runs.delete(shard);
-    if (to === length || own.length === 0) runs.set(shard, own);
-    if (own.at(-1) === from) own[own.length - 1] = to;
-    else own.push(from, to);
-    if (shard !== placer.home) {
-      away ??= new Uint8Array(length);
-      away[from] = 1;
+  const shardOf = new Int32Array(series.length);
+  // One that does has placed these series by a former table.
+  let away = series.placed && new Uint8Array(series.length).fill(1);
+  for (let at = 0; at < shardOf.length; at++) {
+    shardOf[at] = placer.shardOf(series.at(at) as Labels);
+    if (shardOf[at] !== placer.home) {
+      away ??= new Uint8Array(series.length);
+      away[at] = 1;
     }
-    from = to;
-    if (endsStep(step)) yield;
+    if (endsStep(at)) yield;
   }
-  const ground = { shards: table.shards.length, placedSince: table.placement?.since ?? 0, away };
-  const [only] = runs.keys();
-  if (only !== undefined && runs.size === 1 && away === undefined) return { ...ground, only, ...undivided };
+  return { shardOf, away };
+}
+
+function* planOf({ series, storeRefs }: WriteBatch, table: ShardTable): Steps<SplitPlan> {
+  const { placed } = series;
+  const isPlaced = placed !== undefined && isPlacementOf(placed.by, table);
+  const { shardOf, away } = isPlaced
+    ? { shardOf: placed.shards, away: undefined }
+    : yield* placeByLabels(series, table);
+  const ground = { shards: table.shards.length, since: table.placement?.since ?? 0, away };
+  const sizes = sizesOf(shardOf);
+  if (sizes.size === 1 && away === undefined) return { ...ground, only: shardOf[0], ...undivided };
+  return { ...ground, only: undefined, ...divided(series, storeRefs, { shardOf, away }, sizes) };
+}
+
+/** The number of series by shard. The shard of the last series comes last. */
+function sizesOf(shardOf: Int32Array): Map<number, number> {
+  const sizes = new Map<number, number>();
+  for (let from = 0, to = 0; from < shardOf.length; from = to) {
+    const shard = shardOf[from] as number;
+    while (to < shardOf.length && shardOf[to] === shard) to++;
+    const size = (sizes.get(shard) ?? 0) + to - from;
+    if (to === shardOf.length) sizes.delete(shard);
+    sizes.set(shard, size);
+  }
+  return sizes;
+}
+
+/** Sorts the series by part, in one allocation. */
+function divided(
+  series: LabelSets,
+  storeRefs: Int32Array | undefined,
+  { shardOf, away }: Placed,
+  sizes: ReadonlyMap<number, number>,
+): Pick<SplitPlan, 'parts' | 'partOf' | 'placeIn'> {
+  const { length } = shardOf;
   const memory = new ArrayBuffer(length * 16);
   const column = (index: number): Uint32Array => new Uint32Array(memory, index * length * 4, length);
   const [partOf, placeIn, allPlaces] = [column(0), column(1), column(2)];
   const allRefs = new Int32Array(memory, length * 12);
+  const labelsAt = (place: number): Labels => series.at(place) as Labels;
   const parts: PartPlan[] = [];
-  let end = 0;
-  for (const [shard, own] of runs) {
-    const begin = end;
-    for (let run = 0; run < own.length; run += 2) {
-      for (let of = own[run] as number, to = own[run + 1] as number; of < to; of++, end++) {
-        const storeRef = storeRefs?.[of] ?? -1;
-        partOf[of] = parts.length;
-        placeIn[of] = end - begin;
-        allPlaces[end] = of;
-        // Another store's reference may mean another series.
-        allRefs[end] = away?.[of] === 1 ? -1 : storeRef;
-      }
-    }
-    const places = allPlaces.subarray(begin, end);
-    const ownSeries = new NumberedLabelSets(places, (of) => series.at(of) as Labels);
-    parts.push({ shard, series: ownSeries, storeRefs: allRefs.subarray(begin, end), places });
-    yield;
+  const partOfShard: number[] = [];
+  const begins = [0];
+  for (const [shard, size] of sizes) {
+    const begin = begins[parts.length] as number;
+    const places = allPlaces.subarray(begin, begin + size);
+    partOfShard[shard] = parts.length;
+    begins.push(begin + size);
+    const ownSeries = new NumberedLabelSets(places, labelsAt);
+    parts.push({ shard, series: ownSeries, storeRefs: allRefs.subarray(begin, begin + size), places });
   }
-  return { ...ground, only: undefined, partOf, placeIn, parts };
-}
-
-/** The end of the adjacent series that are known to have the same target as the one at `from`. */
-function targetEnd({ targets }: LabelSets, from: number): number {
-  let to = from + 1;
-  if (targets === undefined || targets[from] === 0) return to;
-  while (to < targets.length && targets[to] === targets[from]) to++;
-  return to;
+  const next = begins.slice();
+  for (let of = 0; of < length; of++) {
+    const part = partOfShard[shardOf[of] as number] as number;
+    const at = next[part] as number;
+    next[part] = at + 1;
+    partOf[of] = part;
+    placeIn[of] = at - (begins[part] as number);
+    allPlaces[at] = of;
+    allRefs[at] = storeRefs === undefined || away?.[of] === 1 ? -1 : (storeRefs[of] as number);
+  }
+  return { parts, partOf, placeIn };
 }
 
 const undivided = { parts: [], partOf: new Uint32Array(0), placeIn: new Uint32Array(0) };
 
-export class Placer {
-  readonly #shards: number;
+export class Placer implements SeriesPlacement {
+  readonly shards: number;
+  readonly since: number;
   readonly #rules: ReadonlyMap<string, readonly string[]>;
   #job = '';
   #instance = '';
@@ -220,13 +250,9 @@ export class Placer {
   home = 0;
 
   constructor({ shards, placement }: ShardTable) {
-    this.#shards = shards.length;
+    this.shards = shards.length;
+    this.since = placement?.since ?? 0;
     this.#rules = new Map(placement?.jobs.map(({ job, labels }) => [job, labels]));
-  }
-
-  /** Whether the job of the last placed series has a placement rule. */
-  get hasRule(): boolean {
-    return this.#ofRule !== undefined;
   }
 
   shardOf(labels: Labels): number {
@@ -237,9 +263,9 @@ export class Placer {
       this.#instance = instance;
       this.#job = job;
       this.#ofRule = this.#rules.get(job);
-      this.home = placementShard(labels, this.#shards);
+      this.home = placementShard(labels, this.shards);
     }
-    return this.#ofRule === undefined ? this.home : placementShard(labels, this.#shards, this.#ofRule);
+    return this.#ofRule === undefined ? this.home : placementShard(labels, this.shards, this.#ofRule);
   }
 }
 

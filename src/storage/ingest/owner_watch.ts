@@ -10,19 +10,23 @@ interface Pending {
 export class OwnerWatch {
   readonly #pending = new Set<Pending>();
 
-  constructor(view: Pick<ClusterView, 'table' | 'onUpdate'>) {
+  constructor(view: Pick<ClusterView, 'table' | 'onUpdate' | 'isLive' | 'isDemoted'>) {
     view.onUpdate(() => {
       for (const pending of this.#pending) {
         const { shards, owner, reject } = pending;
-        const shard = shards.find((one) => view.table.shards[one]?.owner !== owner);
-        if (shard === undefined) continue;
+        const lost = shards.filter((shard) => view.table.shards[shard]?.owner !== owner);
+        // A healthy node that gives away some of its shards passes their samples on by itself.
+        const passesOn = lost.length < shards.length && view.isLive(owner) && !view.isDemoted(owner);
+        const [shard] = lost;
+        if (shard === undefined || passesOn) continue;
         this.#pending.delete(pending);
         reject(notOwnerError(shard, owner));
       }
     });
   }
 
-  /** Settles as `request` does, or rejects when `owner` loses any of the shards. The request may still take effect then. */
+  /** Settles as `request` does, or rejects when `owner` loses all of the shards, or any while it is down or demoted.
+   * The request may still take effect then. */
   whileOwner<T>(shards: readonly number[], owner: string, request: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const pending = { shards, owner, reject };

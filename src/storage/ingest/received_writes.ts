@@ -18,7 +18,7 @@ export class ReceivedWrites {
   constructor(view: ClusterView, router: Pick<Router, 'own'>, clock: Clock, memoryBytes?: number) {
     this.#view = view;
     this.#router = router;
-    this.refs = new SeriesRefs(clock, cacheBudget('routed', memoryBytes));
+    this.refs = new SeriesRefs(clock, () => cacheBudget('routed', memoryBytes));
     view.onUpdate(() => this.refs.retain((shard) => view.owns(shard)));
   }
 

@@ -131,7 +131,7 @@ function batchOf(...instances: string[]): WriteBatch {
 function isRepeated(route: Route | undefined): boolean | undefined {
   return (
     route &&
-    decodeSentBatch(route.shard, route.batch, new SeriesRefs(new DeterministicScheduler(1).clock, 0))
+    decodeSentBatch(route.shard, route.batch, new SeriesRefs(new DeterministicScheduler(1).clock, () => 0))
       .isRepeated
   );
 }
@@ -349,6 +349,31 @@ test('a forwarded write gets one attempt, under the deletion number and the quor
   assert.equal((await world.routes())[0]?.lastDeletion, 0);
   world.view.update({ ...world.view.state, lacksQuorum: true });
   assert.equal((await world.router.ingest(batchOf('i'), origin)).unavailableReason, 'a has no quorum');
+});
+
+test('a forwarded write follows a shard that moves, unless its entry has cancelled it', async () => {
+  for (const isCancelled of [false, true]) {
+    const world = new World();
+    world.owners(() => 'a', 1, shards, ['b']);
+    const abort = new AbortController();
+    const forwarded = { lastDeletion: 0, hasQuorum: false, signal: abort.signal };
+    const outcome = world.router.ingest(batchOf('i'), { kind: 'client', forwarded });
+    await world.appends();
+    if (isCancelled) abort.abort(new CodedError('canceled', 'the request was cancelled'));
+    world.owners(() => 'b', 2);
+    await world.scheduler.runFor(200);
+    const routes = await world.routes();
+    routes[0]?.replyTo.ok(appended(1));
+    assert.deepEqual([routes.length, (await outcome).appended], isCancelled ? [0, 0] : [1, 1]);
+  }
+});
+
+test("a client's batch that the store finds malformed is a bug, so its sender must retry", async () => {
+  const world = new World();
+  world.owners(() => 'b');
+  const done = world.router.ingest(batchOf('i'), { kind: 'client' });
+  (await world.routes())[0]?.replyTo.fail(new CodedError('bad_batch', 'the write batch is inconsistent'));
+  assert.equal((await done).unavailable, 1);
 });
 
 test('a forwarded write that times out is final, so that the other shards of its part count as stored', async () => {

@@ -46,6 +46,8 @@ import { type SelectFromCluster, StoredSamples } from './stored_samples.ts';
 export const routeDeadlineMs = 15_000;
 /** Pause before the next attempt unless a new table comes first. */
 const retryPauseMs = 200;
+/** How long a forwarded write follows a shard that moves. A new table reaches all nodes well within this. */
+const followMoveMs = 2_000;
 
 /** The result of the attempts to write one part. */
 interface Attempts {
@@ -70,6 +72,7 @@ export class Router {
   readonly #hosted: HostedShards;
   readonly #peers: PeerChannel;
   readonly #clock: Clock;
+  readonly #log: Logger;
   readonly #splitter = new BatchSplitter();
   readonly #cutter = new BatchCutter();
   /** Caches the shard of each target's label set. */
@@ -94,6 +97,7 @@ export class Router {
     this.#hosted = hosted;
     this.#peers = peers;
     this.#clock = clock;
+    this.#log = log;
     const stored = new StoredSamples(view, select, clock);
     this.senders = new Senders(view, stored, {
       clock,
@@ -154,7 +158,10 @@ export class Router {
    * pieces (long_batch.ts).
    */
   ingest(batch: WriteBatch, origin: WriteOrigin = { kind: 'internal' }): Promise<IngestOutcome> {
-    return isShort(batch) ? this.#ingest(batch, origin) : this.#ingestLong(batch, origin);
+    if (!isShort(batch)) return this.#ingestLong(batch, origin);
+    const outcome = this.#ingest(batch, origin);
+    clientOf(origin).onStarted?.();
+    return outcome;
   }
 
   async #ingest(batch: WriteBatch, origin: WriteOrigin, isRepeated = false): Promise<IngestOutcome> {
@@ -178,10 +185,17 @@ export class Router {
     const inTurn: WriteOrigin = origin.kind === 'scrape' ? { ...origin, kind: 'generated' } : origin;
     // A target may be spread during its first scrape. Route the remaining pieces by the new rules, so that
     // their series are not created twice.
-    const ingest = (piece: BatchPart): Promise<IngestOutcome> =>
+    const route = (piece: BatchPart): Promise<IngestOutcome> =>
       parts[0]?.batch === batch && this.#view.placedSince !== placedSince
         ? this.#ingest(piece.batch, inTurn)
         : this.#ingestPart(piece, inTurn, false, table.shards.length);
+    let samplesLeft = batch.refs.length;
+    const ingest = (piece: BatchPart): Promise<IngestOutcome> => {
+      const outcome = route(piece);
+      samplesLeft -= piece.batch.refs.length;
+      if (samplesLeft === 0) clientOf(origin).onStarted?.();
+      return outcome;
+    };
     const outcomes = await ingestParts(parts, this.#cutter, ingest, pace);
     return this.#joined(batch, parts, outcomes);
   }
@@ -202,6 +216,11 @@ export class Router {
       const appended = await this.#write(shard, batch, origin, attempts);
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
+      if (attempts.mayBeStored) {
+        // Exemplars that an earlier attempt has stored now look out of order.
+        outcome.exemplarsRefused -= outcome.exemplarsOutOfOrder;
+        outcome.exemplarsOutOfOrder = 0;
+      }
     } catch (error) {
       if (this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, origin))
         return {
@@ -209,7 +228,11 @@ export class Router {
           ...(attempts.isHeld && { isHeld: true }),
         };
       outcome.verdicts = new Uint8Array(batch.refs.length).fill(noVerdict);
-      if (isRefusal(error)) {
+      // The decoders refuse invalid samples one by one, so an invalid batch of a client is a bug, and no reason to drop it.
+      const isOfClient = writeKinds[origin.kind].isAcknowledged === true;
+      if (!(error instanceof CodedError) || (isOfClient && isRefusal(error)))
+        this.#log.error({ shard, err: error }, 'Failed to store samples because of an internal error');
+      if (isRefusal(error) && !isOfClient) {
         outcome.firstError = errorText(error);
         outcome.exemplarsRefused = batch.exemplars?.length ?? 0;
       } else {
@@ -281,8 +304,10 @@ export class Router {
     attempts: Attempts,
   ): Promise<PartOutcome> {
     const { forwarded } = clientOf(origin);
+    let followUntilMs: number | undefined;
     for (;;) {
       let reason: string;
+      forwarded?.signal?.throwIfAborted();
       try {
         if (this.#view.isSplitting || this.#isRenumbered(attempts)) throw splitError();
         const fence = fenceOf(
@@ -305,8 +330,11 @@ export class Router {
       } catch (error) {
         if (!isTransient(error) || this.#isRenumbered(attempts) || this.#isMisplaced(shard, batch, origin))
           throw error;
-        // Only the worker that the client waits for knows whether the samples are still wanted. Late metadata does no harm.
-        if (forwarded !== undefined && batch.refs.length > 0) throw error;
+        // Only the entry can plan a write under a newer fence, or wait for a failover. Late metadata does no harm.
+        if (forwarded !== undefined && batch.refs.length > 0) {
+          followUntilMs ??= this.#clock.monotonicMs() + followMoveMs;
+          if (!hasMoved(error) || this.#clock.monotonicMs() >= followUntilMs) throw error;
+        }
         if (!isReturned(error)) attempts.mayBeStored = true;
         reason = errorText(error);
       }
@@ -385,6 +413,9 @@ const finalCodes: readonly string[] = [
 function isTransient(error: unknown): boolean {
   return error instanceof CodedError && !finalCodes.includes(error.code);
 }
+
+const hasMoved = (error: unknown): boolean =>
+  error instanceof CodedError && error.code === actorErrorCodes.notOwner;
 
 /** Whether the shard's actor certainly did not take the batch. After any other error it still may. */
 function isReturned(error: unknown): boolean {

@@ -16,7 +16,7 @@ function batchOf(...numbers: number[]) {
 
 function owner(budgetBytes = 1e6) {
   const clock = new VirtualClock();
-  const refs = new SeriesRefs(clock, budgetBytes);
+  const refs = new SeriesRefs(clock, () => budgetBytes);
   /** Returns the references that the batch arrives with. The store gives series n the reference 10 n, and refuses series 9. */
   const receive = (sent: WriteBatch, shard = 0, kind: WriteKind = 'rule') => {
     const { batch, stored } = decodeSentBatch(

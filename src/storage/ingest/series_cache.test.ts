@@ -3,9 +3,11 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { emptyTable } from '../../cluster/index.ts';
 import { RemoteWriteDecoder } from '../../formats/remote/index.ts';
-import { encodeRemoteWrite } from '../../formats/remote/testing/encode_write.ts';
+import { encodeRemoteWrite, encodeWriteRequest } from '../../formats/remote/testing/encode_write.ts';
 import { Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
-import { BatchSplitter } from './batch_split.ts';
+import { BatchSplitter, Placer } from './batch_split.ts';
+import { emptyOutcome } from './ingest_outcome.ts';
+import { Decoders, type Decoding } from './pushed/decoders.ts';
 
 const labelsOf = (id: number): Labels =>
   Labels.fromRecord({
@@ -15,13 +17,17 @@ const labelsOf = (id: number): Labels =>
     job: `j${id % 2}`,
   });
 
+function batchOf(ids: readonly number[]): WriteBatch {
+  const builder = new WriteBatchBuilder();
+  for (const id of ids) builder.add(labelsOf(id), 1000, id);
+  return builder.finish();
+}
+
 /** Sends series whose value and store reference are their ID, and counts those that came with their reference. */
 function senderWith(cacheBytes: number): (ids: readonly number[]) => { batch: WriteBatch; hits: number } {
   const decoder = new RemoteWriteDecoder({ sizeMax: 1 << 20, hashSeed: 1, cacheBytes: () => cacheBytes });
   return (ids) => {
-    const builder = new WriteBatchBuilder();
-    for (const id of ids) builder.add(labelsOf(id), 1000, id);
-    const { batch } = decoder.decode(encodeRemoteWrite(builder.finish()));
+    const { batch } = decoder.decode(encodeRemoteWrite(batchOf(ids)));
     const storeRefs = batch.storeRefs as Int32Array;
     const known = ids.filter((_, at) => (storeRefs[at] as number) >= 0);
     assert.deepEqual(
@@ -64,4 +70,67 @@ test('cached and uncached series keep their labels and reach their shards, also 
     }),
     { seed: 1, numRuns: 50 },
   );
+});
+
+test('a series only gets the reference that its present shard has given it, whenever the placement changes', () => {
+  const tableOf = (version: number) => {
+    const jobs = [{ job: 'j1', labels: version % 2 === 0 ? [] : ['id'], mixedUntilMs: 0 }];
+    return { ...emptyTable(4 << (version >> 2)), placement: { since: version, jobs } };
+  };
+  const step = fc.oneof(
+    { weight: 3, arbitrary: fc.constantFrom([1, 5, 7], [1, 2, 11, 13], [5, 3, 11]) },
+    fc.constantFrom('change' as const, 'store' as const, 'settle' as const),
+  );
+  let hits = 0;
+  const property = fc.property(fc.array(step, { minLength: 60 }), (steps) => {
+    const view = { table: tableOf(0) };
+    const decoders = new Decoders(() => 1e9, view);
+    const splitter = new BatchSplitter();
+    const sender = { key: '', rules: { protocol: 1, zeroSamples: false } } as const;
+    const [decoded, stored]: [Decoding[], Decoding[]] = [[], []];
+    const store = (decoding: Decoding): void => {
+      const { table } = view;
+      for (const { shard, batch } of splitter.split(decoding.decoded.batch, table)) {
+        for (const [at, id] of batch.values.entries()) {
+          const [place, storeRefs] = [batch.refs[at] as number, batch.storeRefs as Int32Array];
+          assert.equal(shard, new Placer(table).shardOf(labelsOf(id)));
+          assert.ok([-1, 100 * shard + id].includes(storeRefs[place] as number));
+          if (storeRefs[place] !== -1) hits++;
+          storeRefs[place] = 100 * shard + id;
+        }
+      }
+      splitter.noteStoreRefs(decoding.decoded.batch);
+      stored.push(decoding);
+    };
+    for (const one of steps) {
+      if (one === 'change') view.table = tableOf(Math.min(15, view.table.placement.since + 1));
+      else if (one === 'store') decoded.splice(0).forEach(store);
+      else if (one === 'settle') for (const { settle } of stored.splice(0)) settle(emptyOutcome());
+      else decoded.push(decoders.decode(sender, encodeWriteRequest(batchOf(one))));
+    }
+  });
+  fc.assert(property, { seed: 1, numRuns: 100 });
+  assert.ok(hits > 0);
+});
+
+test('a spread series is not placed or looked up again', () => {
+  const table = {
+    ...emptyTable(16),
+    placement: { since: 1, jobs: [{ job: 'j1', labels: ['id'], mixedUntilMs: 0 }] },
+  };
+  const decoders = new Decoders(() => 1e9, { table });
+  const splitter = new BatchSplitter();
+  const refsOf = (ids: readonly number[]): number[] => {
+    const sender = { key: '', rules: { protocol: 1, zeroSamples: false } } as const;
+    const { decoded, settle } = decoders.decode(sender, encodeWriteRequest(batchOf(ids)));
+    decoded.batch.series.at = () => assert.fail('labels were built');
+    const parts = splitter.split(decoded.batch, table).map(({ batch }) => batch);
+    const known = parts.flatMap(({ storeRefs = [] }) => [...storeRefs]);
+    for (const { storeRefs, values } of parts) storeRefs?.set(values);
+    splitter.noteStoreRefs(decoded.batch);
+    settle(emptyOutcome());
+    return known.sort();
+  };
+  refsOf([1, 5, 7]);
+  assert.deepEqual(refsOf([7, 11, 1, 5]), [-1, 1, 5, 7]);
 });

@@ -45,10 +45,10 @@ class ShardRefs {
 
 export class SeriesRefs {
   readonly #clock: Clock;
-  readonly #budgetBytes: number;
+  readonly #budgetBytes: () => number;
   readonly #shards = new Map<number, ShardRefs>();
 
-  constructor(clock: Clock, budgetBytes: number) {
+  constructor(clock: Clock, budgetBytes: () => number) {
     this.#clock = clock;
     this.#budgetBytes = budgetBytes;
   }
@@ -92,7 +92,7 @@ export class SeriesRefs {
     const storeRefs = new Int32Array(ids.map((id) => (id < 0 ? -1 : (known.refs[id] as number))));
     const remember = (): void => {
       // A full cache admits nothing: series come in a cycle, in which eviction would make every lookup a miss.
-      const hasRoom = unknown.size > 0 && this.heldBytes < this.#budgetBytes;
+      const hasRoom = unknown.size > 0 && this.heldBytes < this.#budgetBytes();
       ids.forEach((id, place) => {
         const ref = storeRefs[place] as number;
         if (id >= 0) known.refs[id] = ref;

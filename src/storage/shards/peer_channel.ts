@@ -22,6 +22,8 @@ const thirdNodeDeadlineMs = 500;
 
 type Responses = readonly Uint8Array[];
 
+type PartRequest = Pick<ChannelRequest, 'kind' | 'payload' | 'deadlineMs'> & { readonly shard: number };
+
 interface ReplicateOptions {
   readonly isBulk?: boolean;
   readonly kind?: string;
@@ -47,20 +49,32 @@ export class PeerChannel {
   }
 
   /** Forwards a part of a client's request to the worker with the shard. After a rejection it may still be stored. */
-  async write(owner: string, shard: number, payload: Uint8Array, deadlineMs: number): Promise<Uint8Array> {
-    const [response] = await this.#toOwner(owner, shard).request({
-      kind: requestKinds.write,
-      shards: [shard],
-      payload,
-      isUrgent: payload.length <= urgentBytesMax,
-      ...this.#terms(deadlineMs),
-    });
+  async write(
+    owner: string,
+    { kind, shard, payload, deadlineMs }: PartRequest,
+    signal?: AbortSignal,
+  ): Promise<Uint8Array> {
+    const [response] = await this.#toOwner(owner, shard).request(
+      {
+        kind,
+        shards: [shard],
+        payload,
+        isUrgent: payload.length <= urgentBytesMax,
+        ...this.#terms(deadlineMs),
+      },
+      signal,
+    );
     return response as Uint8Array;
   }
 
   /** The same text for all shards of one worker, as far as its node's workers are known. */
   workerOf(owner: string, shard: number): string {
     return `${owner} ${this.#connections.workerOf(owner, shard)}`;
+  }
+
+  /** False while `workerOf` stands for all workers of the node. */
+  reachesWorker(owner: string, shard: number): boolean {
+    return owner === this.#view.self || this.#connections.workerOf(owner, shard) !== 0;
   }
 
   #toOwner(owner: string, shard: number): ChannelClient {

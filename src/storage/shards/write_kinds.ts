@@ -2,8 +2,14 @@
 
 export interface ClientOrigin {
   readonly kind: 'client' | 'redundantClient';
-  /** The view of the worker that the request entered, if that is another one. The write then gets one attempt. */
-  readonly forwarded?: { readonly lastDeletion: number; readonly hasQuorum: boolean };
+  /** The view of the worker that the request entered, if that is another one. The write is then only repeated if its shard moves. */
+  readonly forwarded?: {
+    readonly lastDeletion: number;
+    readonly hasQuorum: boolean;
+    readonly signal?: AbortSignal;
+  };
+  /** Called once no later write can overtake the first attempt of any sample. */
+  readonly onStarted?: () => void;
   /** Set if another worker has made an attempt: none starts after this, on the monotonic clock. */
   readonly untilMs?: number;
 }

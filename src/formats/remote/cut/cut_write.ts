@@ -1,4 +1,4 @@
-/** Cuts a remote write 1.0 request. Of most series it only finds `job` and `instance`. */
+/** Cuts a remote write 1.0 request. */
 import { knownFields } from '../known_fields.ts';
 import { ProtoReader } from '../proto_reader.ts';
 import { ownPart, type PartChoice, PartRanges, type Parts } from './parts.ts';
@@ -30,38 +30,24 @@ export function cutWrite(request: Uint8Array, choice: PartChoice): Parts {
 
 /** Reads the series at the cursor. */
 function partOf(reader: ProtoReader, end: number, labels: SentLabels, choice: PartChoice): number {
-  labels.clear();
-  while (!labels.hasTarget && reader.at < end) readField(reader, end, labels);
-  const part = choice.ofTarget(labels.job, labels.instance);
-  while (part === undefined && reader.at < end) readField(reader, end, labels);
-  reader.seek(end);
-  return part ?? choice.ofSeries(labels);
-}
-
-/**
- * Misses a label whose value comes before its name, or whose name has more than 127 bytes. Such a series may go to a wrong
- * worker, which passes it on.
- */
-function readField(reader: ProtoReader, end: number, labels: SentLabels): void {
-  const tag = reader.tag(end);
-  if (tag !== seriesLabel) {
-    reader.skip(tag, end);
-    return;
-  }
   const { bytes } = reader;
-  const labelEnd = reader.window(end);
-  const nameStart = reader.at + 2;
-  const nameLength = bytes[nameStart - 1] ?? 0;
-  const nameEnd = nameStart + nameLength;
-  if (
-    nameLength < 0x80 &&
-    nameEnd < labelEnd &&
-    bytes[reader.at] === labelName &&
-    bytes[nameEnd] === labelValue
-  ) {
-    reader.seek(nameEnd + 1);
-    const valueEnd = reader.window(labelEnd);
-    labels.add(nameStart, nameEnd, reader.at, valueEnd);
+  labels.clear();
+  while (reader.at < end) {
+    const tag = reader.tag(end);
+    if (tag !== seriesLabel) {
+      reader.skip(tag, end);
+      continue;
+    }
+    const labelEnd = reader.window(end);
+    const nameStart = reader.at + 2;
+    reader.seek(labelEnd);
+    if (nameStart >= labelEnd) continue;
+    // This misreads a label whose name comes last or has over 127 bytes, or whose value has over 16 KiB. Such a series may go to
+    // a wrong worker, which passes it on.
+    const nameEnd = nameStart + (bytes[nameStart - 1] as number);
+    if (nameEnd + 2 >= labelEnd || bytes[nameStart - 2] !== labelName || bytes[nameEnd] !== labelValue)
+      continue;
+    labels.add(nameStart, nameEnd, nameEnd + 2 + ((bytes[nameEnd + 1] as number) >> 7), labelEnd);
   }
-  reader.seek(labelEnd);
+  return choice.ofTarget(labels.job, labels.instance) ?? choice.ofSeries(labels);
 }

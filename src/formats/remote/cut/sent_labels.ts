@@ -1,4 +1,4 @@
-/** Labels as byte ranges of a request. The objects are reused, so that cutting allocates nothing for each series. */
+/** Labels as byte ranges of a request, so that cutting allocates nothing for each series. */
 
 export class SentText {
   view: DataView;
@@ -58,8 +58,9 @@ export interface SentLabel {
   readonly value: SentText;
 }
 
-const jobName = SentText.of('job');
-const instanceName = SentText.of('instance');
+/** The names that every label is compared with, as little-endian words. */
+const word = (text: string): number => Buffer.from(text.padEnd(4, '\0')).readInt32LE();
+const [jobWord, instWord, anceWord] = [word('job'), word('inst'), word('ance')];
 /** Sorting the labels takes quadratic time. A series with more goes to a wrong worker, which passes it on. */
 const labelsMax = 128;
 
@@ -79,21 +80,23 @@ export class SentLabels {
     this.instance = new SentText(request);
   }
 
-  get hasTarget(): boolean {
-    return this.job.end > 0 && this.instance.end > 0;
-  }
-
   clear(): void {
     this.count = 0;
     this.job.set(0, 0);
     this.instance.set(0, 0);
   }
 
+  /** In protobuf, a name never starts at byte 0. */
   add(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): void {
     const request = this.#request;
     const nameLength = nameEnd - nameStart;
-    if (nameLength === jobName.length && jobName.isAt(request, nameStart)) this.job.set(valueStart, valueEnd);
-    else if (nameLength === instanceName.length && instanceName.isAt(request, nameStart))
+    if (nameLength === 3) {
+      if (request.getInt32(nameStart - 1, true) >>> 8 === jobWord) this.job.set(valueStart, valueEnd);
+    } else if (
+      nameLength === 8 &&
+      request.getInt32(nameStart, true) === instWord &&
+      request.getInt32(nameStart + 4, true) === anceWord
+    )
       this.instance.set(valueStart, valueEnd);
     if (this.count === labelsMax) return;
     const ranges = this.#ranges;
@@ -104,6 +107,21 @@ export class SentLabels {
     ranges[at + 3] = valueEnd;
   }
 
+  /** Sets `value` to that of the label with this name. */
+  find(name: SentText, value: SentText): void {
+    const ranges = this.#ranges;
+    const { length } = name;
+    value.view = this.#request;
+    for (let at = 0; at < 4 * this.count; at += 4) {
+      const start = ranges[at] as number;
+      if ((ranges[at + 1] as number) - start !== length || !name.isAt(this.#request, start)) continue;
+      value.set(ranges[at + 2] as number, ranges[at + 3] as number);
+      return;
+    }
+    value.set(0, 0);
+  }
+
+  /** The objects are reused for the next series. */
   at(index: number): SentLabel {
     this.#labels[index] ??= { name: new SentText(this.#request), value: new SentText(this.#request) };
     const label = this.#labels[index];

@@ -11,7 +11,8 @@ import { KnownPoints } from './known_points.ts';
 import { type FitTargetInfo, targetInfoFitter } from './target_info.ts';
 import { type DecodedOtlp, Translation } from './translate.ts';
 
-export interface OtlpDecoderOptions extends Pick<RemoteWriteOptions, 'hashSeed' | 'cacheBytes'> {
+export interface OtlpDecoderOptions
+  extends Pick<RemoteWriteOptions, 'hashSeed' | 'cacheBytes' | 'placement'> {
   readonly rules: OtlpRules;
   readonly sender: WriteRules;
 }

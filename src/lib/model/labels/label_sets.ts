@@ -6,12 +6,20 @@ import { ByteWriter } from '../../base/index.ts';
 import { ByteTable } from '../hashing/byte_table.ts';
 import { Labels } from './labels.ts';
 
+/** The shards of series under one number of shards and one set of placement rules. */
+export interface SeriesPlacement {
+  readonly shards: number;
+  /** The table version of the rules. */
+  readonly since: number;
+  shardOf(labels: Labels): number;
+}
+
 /** Label sets by index. An array satisfies this too. */
 export interface LabelSets extends Iterable<Labels> {
   readonly length: number;
   at(place: number): Labels | undefined;
-  /** Sets with the same non-zero number have the same `job` and `instance`, so routing need not decode each of them. */
-  readonly targets?: Int32Array | undefined;
+  /** The shard of each set, if its sender has them cached. The batch's `storeRefs` are then those of these shards. */
+  readonly placed?: { readonly by: SeriesPlacement; readonly shards: Int32Array } | undefined;
   /** No later batch has this object, so nothing is worth caching by it. */
   readonly isTransient?: boolean | undefined;
 }
@@ -20,15 +28,15 @@ export interface LabelSets extends Iterable<Labels> {
 export class NumberedLabelSets implements LabelSets {
   readonly #numbers: Int32Array | Uint32Array;
   readonly #of: (number: number) => Labels;
-  readonly targets: Int32Array | undefined;
+  readonly placed: LabelSets['placed'];
   readonly isTransient: boolean | undefined;
 
   constructor(
     numbers: Int32Array | Uint32Array,
     of: (number: number) => Labels,
-    hints?: Pick<LabelSets, 'targets' | 'isTransient'>,
+    hints?: Pick<LabelSets, 'placed' | 'isTransient'>,
   ) {
-    this.targets = hints?.targets;
+    this.placed = hints?.placed;
     this.isTransient = hints?.isTransient;
     this.#numbers = numbers;
     this.#of = of;

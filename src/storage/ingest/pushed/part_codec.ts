@@ -1,38 +1,51 @@
 /**
- * The payload of a `write` request, whose response is a WriteTally as JSON:
+ * The payload of a `part` request, whose response is a PartResponse as JSON:
  *
- *     two unused varints · the sender's rules (JSON text) · a snappy block of the part
+ *     entry · number · previous (varints, see PartNumber) · the sender's rules (JSON text) · is a snappy block (u8) · the part
  */
 import { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
-import { tallyFields08 } from '../compat/parts_0_8.ts';
-import type { Sender } from './decoders.ts';
+import type { MissingLabels, Sender } from './decoders.ts';
+import type { PartNumber } from './part_order.ts';
 import type { WriteTally } from './write_tally.ts';
 
 export interface ForwardedPart {
+  readonly number?: PartNumber;
   readonly sender: Sender;
+  readonly isCompressed: boolean;
   readonly body: Uint8Array;
 }
 
+export type PartResponse = (WriteTally | MissingLabels) & {
+  /** The owner's key for fingerprints, in hex. Absent while it would not know them. */
+  readonly key?: string | undefined;
+};
+
 const header = new ByteWriter();
 
-export function encodePart({ sender, body }: ForwardedPart): Uint8Array {
+export function encodePart({ number, sender, isCompressed, body }: Required<ForwardedPart>): Uint8Array {
   header.reset();
-  header.varint(0);
-  header.varint(0);
+  header.varint(number.entry);
+  header.varint(number.own);
+  header.varint(number.previous);
   header.text(sender.key);
+  header.u8(Number(isCompressed));
   return Buffer.concat([header.bytes.subarray(0, header.length), body]);
 }
 
 export function decodePart(payload: Uint8Array): ForwardedPart {
   const reader = new ByteReader(payload);
-  reader.varint();
-  reader.varint();
+  const number = { entry: reader.varint(), own: reader.varint(), previous: reader.varint() };
   const key = reader.text();
-  return { sender: { key, rules: JSON.parse(key) }, body: reader.raw(reader.remaining) };
+  const isCompressed = reader.u8() === 1;
+  return {
+    number,
+    sender: { key, rules: JSON.parse(key) },
+    isCompressed,
+    body: reader.raw(reader.remaining),
+  };
 }
 
 const utf8 = new TextDecoder();
 
-export const encodeTally = (tally: WriteTally): Uint8Array =>
-  Buffer.from(JSON.stringify({ ...tally, ...tallyFields08 }));
-export const decodeTally = (response: Uint8Array): WriteTally => JSON.parse(utf8.decode(response));
+export const encodeResponse = (response: PartResponse): Uint8Array => Buffer.from(JSON.stringify(response));
+export const decodeResponse = (response: Uint8Array): PartResponse => JSON.parse(utf8.decode(response));

@@ -8,14 +8,19 @@ import {
   mayMergeSeries,
   ownPart,
   type PartChoice,
+  type Parts,
   type SentLabels,
   type SentText,
   type WriteRules,
 } from '../../../formats/remote/index.ts';
 import { SentPlacer } from './sent_placer.ts';
 
+/** Throws RemoteRequestError. */
+export type Cut = (request: Uint8Array, choice: PartChoice) => Parts;
+
 export interface Destination {
   readonly owner: string;
+  readonly worker: string;
   /** Those that the part's series are expected in. */
   readonly shards: number[];
 }
@@ -29,17 +34,29 @@ export class PartPlacement implements PartChoice {
   readonly destinations: Map<number, Destination> = new Map();
   readonly #table: ShardTable;
   readonly #placer: SentPlacer;
-  readonly #workerOf: (owner: string, shard: number) => unknown;
+  readonly #workerOf: (owner: string, shard: number) => string | undefined;
   readonly #mayMerge: boolean;
-  readonly #byShard = new Map<number, number>();
-  readonly #byWorker = new Map<unknown, number>([[undefined, ownPart]]);
+  /** -1 until the shard has a series. */
+  readonly #byShard: Int32Array;
+  readonly #byWorker = new Map<string | undefined, number>([[undefined, ownPart]]);
 
   /** `workerOf` returns the same value for the shards of one worker, and undefined for this worker's. */
-  constructor(table: ShardTable, sender: WriteRules, workerOf: (owner: string, shard: number) => unknown) {
+  constructor(
+    table: ShardTable,
+    sender: WriteRules,
+    workerOf: (owner: string, shard: number) => string | undefined,
+  ) {
     this.#table = table;
+    this.#byShard = new Int32Array(table.shards.length).fill(-1);
     this.#placer = new SentPlacer(table, sender);
     this.#workerOf = workerOf;
     this.#mayMerge = mayMergeSeries(sender);
+  }
+
+  /** Cutting the same request again gives the same parts, whatever has become of the table. */
+  cut(request: Uint8Array, cut: Cut): Parts {
+    this.#placer.forgetTarget();
+    return cut(request, this);
   }
 
   ofTarget(job: SentText, instance: SentText): number | undefined {
@@ -53,14 +70,18 @@ export class PartPlacement implements PartChoice {
   }
 
   #partOf(shard: number): number {
-    const known = this.#byShard.get(shard);
-    if (known !== undefined) return known;
+    const known = this.#byShard[shard] as number;
+    return known >= 0 ? known : this.#choosePart(shard);
+  }
+
+  #choosePart(shard: number): number {
     const { owner = '' } = this.#table.shards[shard] ?? {};
     const worker = this.#workerOf(owner, shard);
     const part = this.#byWorker.get(worker) ?? this.#byWorker.size;
-    if (!this.#byWorker.has(worker)) this.destinations.set(part, { owner, shards: [] });
+    if (worker !== undefined && !this.#byWorker.has(worker))
+      this.destinations.set(part, { owner, worker, shards: [] });
     this.#byWorker.set(worker, part);
-    this.#byShard.set(shard, part);
+    this.#byShard[shard] = part;
     this.destinations.get(part)?.shards.push(shard);
     return part;
   }

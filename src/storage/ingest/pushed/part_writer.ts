@@ -1,61 +1,86 @@
 /** Decodes and stores the parts of remote write and OTLP requests. A worker normally gets the parts with its own series. */
 import { uncompressWrite } from '../../../formats/remote/index.ts';
-import { type Clock, CodedError, errorText } from '../../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, snappySize } from '../../../lib/base/index.ts';
 import { withOwnedMetadata } from '../../../lib/model/index.ts';
-import type { ChannelRequest } from '../../../lib/rpc/index.ts';
+import { type ChannelRequest, requestKinds } from '../../../lib/rpc/index.ts';
 import { actorErrorCodes, type ClientOrigin, type ClusterView } from '../../shards/index.ts';
 import { cacheBudget } from '../cache_budgets.ts';
+import { decodePart08, encodeTally08 } from '../compat/parts_0_8.ts';
 import type { Router } from '../router.ts';
-import { Decoders, type Decoding, isOtlp, requestBytesMax, type Sender } from './decoders.ts';
+import {
+  Decoders,
+  type Decoding,
+  isOtlp,
+  type MissingLabels,
+  requestBytesMax,
+  type Sender,
+} from './decoders.ts';
 import { otlpTally } from './otlp_tally.ts';
-import { decodePart, encodeTally, type ForwardedPart } from './part_codec.ts';
+import { decodePart, encodeResponse, type ForwardedPart } from './part_codec.ts';
+import { PartOrder, type Turn } from './part_order.ts';
 import { RecentMetadata } from './recent_metadata.ts';
-import { emptyTally, tallyOf, type WriteTally } from './write_tally.ts';
+import { emptyTally, tallyOf, tallyOfError, type WriteTally } from './write_tally.ts';
 
 /** A part can be larger than its request, because renumbered references and converted JSON may take more bytes. */
 const partBytesMax = 8 * requestBytesMax;
-/** The caches are filled anew once the worker owns no more than this share of the shards whose series they may hold. */
-const ownedShareMin = 2 / 3;
+/**
+ * Of the parts of other workers that wait or are being stored here, uncompressed. Each entry's admission bounds only its own
+ * requests, and all of them may wait for one slow owner.
+ */
+export const heldBytesMax: number = requestBytesMax;
+
+type Origin = Omit<ClientOrigin, 'kind'>;
 
 export interface PartWriterDeps {
-  readonly view: ClusterView;
-  readonly router: Pick<Router, 'ingest' | 'isOwn'>;
+  readonly view: Pick<ClusterView, 'self' | 'table'>;
+  readonly router: Pick<Router, 'ingest'>;
   /** This worker's part of the node's memory limit. */
   readonly memoryBytes?: number;
   readonly clock: Clock;
+  readonly log: Logger;
 }
 
 export class PartWriter {
   readonly decoders: Decoders;
   readonly #deps: PartWriterDeps;
   readonly #metadata: RecentMetadata;
-  /** Those that this worker has owned since the caches were empty. */
-  #cachedShards = new Set<number>();
+  readonly #order: PartOrder;
+  #heldBytes = 0;
 
   constructor(deps: PartWriterDeps) {
     this.#deps = deps;
-    this.decoders = new Decoders(cacheBudget('pushed', deps.memoryBytes));
+    this.decoders = new Decoders(() => cacheBudget('pushed', deps.memoryBytes), deps.view);
     this.#metadata = new RecentMetadata(deps.clock);
-    deps.view.onUpdate(() => this.#forgetMovedShards());
+    this.#order = new PartOrder(deps.clock);
   }
 
-  /** Serves a `write` request. Rejects with CodedError if its sender should plan the part again. */
-  async serve({ payload, lastDeletion = 0, hasQuorum = false }: ChannelRequest): Promise<Uint8Array> {
-    const { sender, body } = decodePart(payload);
-    if (isOtlp(sender.rules)) await this.decoders.loadOtlp();
-    const origin = { forwarded: { lastDeletion, hasQuorum } };
-    return encodeTally(await this.write(sender, uncompressWrite(body, partBytesMax), origin));
+  /** Serves a `part` or `write` request. Rejects with CodedError if its sender should plan the part again. */
+  async serve(request: ChannelRequest, signal: AbortSignal): Promise<Uint8Array> {
+    const { kind, payload, lastDeletion = 0, hasQuorum = false } = request;
+    const origin = { forwarded: { lastDeletion, hasQuorum, signal } };
+    if (kind === requestKinds.write)
+      return encodeTally08((await this.#take(decodePart08(payload), origin)) as WriteTally);
+    const response = await this.#take(decodePart(payload), origin);
+    return encodeResponse({ ...response, key: this.decoders.offeredKey });
   }
 
-  /** The bytes are uncompressed, and no longer needed once this returns. */
-  write(sender: Sender, bytes: Uint8Array, origin: Omit<ClientOrigin, 'kind'>): Promise<WriteTally> {
-    return this.#store(sender, () => this.decoders.decode(sender, bytes), origin);
+  /** For the part of a request that has entered here. The bytes are uncompressed, and no longer needed once this returns. */
+  async write(sender: Sender, bytes: Uint8Array): Promise<WriteTally> {
+    const turn = this.#order.enter(sender.key);
+    const { ready } = turn;
+    const kept = ready === undefined ? bytes : new Uint8Array(bytes);
+    if (ready !== undefined) await ready;
+    return this.#storeInTurn(
+      sender,
+      () => this.decoders.decode(sender, kept),
+      {},
+      turn,
+    ) as Promise<WriteTally>;
   }
 
   /** For a part that its worker may not have stored. The router follows each of its shards until `untilMs`. */
-  async repeat({ sender, body }: ForwardedPart, untilMs: number): Promise<WriteTally> {
-    const decode = (): Decoding => this.decoders.decodeUncached(sender, uncompressWrite(body, partBytesMax));
-    const tally = await this.#store(sender, decode, { untilMs });
+  async repeat(sender: Sender, read: () => Uint8Array, untilMs: number): Promise<WriteTally> {
+    const tally = await this.#store(sender, this.decoders.decodeUncached(sender, read()), { untilMs });
     // Exemplars that the first attempt has stored would now look out of order.
     return {
       ...tally,
@@ -64,18 +89,66 @@ export class PartWriter {
     };
   }
 
-  async #store(
-    { rules }: Sender,
-    decode: () => Decoding,
-    origin: Omit<ClientOrigin, 'kind'>,
-  ): Promise<WriteTally> {
-    let decoding: Decoding;
+  async #take(part: ForwardedPart, origin: Origin): Promise<WriteTally | MissingLabels> {
+    const { sender, number, isCompressed, body } = part;
+    const turn = this.#order.enter(sender.key, number);
+    const size = isCompressed ? snappySize(body) : body.length;
+    if (this.#heldBytes > 0 && this.#heldBytes + size > heldBytesMax) {
+      turn.end();
+      const unavailableError = `${this.#deps.view.self} has too many writes that wait to be stored`;
+      return { ...emptyTally, unavailableError, isOwnerFull: true };
+    }
+    const read = (): Uint8Array => (isCompressed ? uncompressWrite(body, partBytesMax) : body);
+    this.#heldBytes += size;
+    try {
+      // Asking before the wait lets the labels of several parts travel at the same time.
+      const missing = turn.ready && !isCompressed ? this.decoders.missingIn(sender, body) : [];
+      if (missing.length > 0) {
+        turn.hold();
+        return { missing };
+      }
+      if (isOtlp(sender.rules)) await this.decoders.loadOtlp();
+      if (turn.ready !== undefined) await turn.ready;
+      origin.forwarded?.signal?.throwIfAborted();
+      return await this.#storeInTurn(
+        sender,
+        () => this.decoders.decodeForwarded(sender, read()),
+        origin,
+        turn,
+      );
+    } catch (error) {
+      turn.end();
+      if (error instanceof CodedError) throw error;
+      return tallyOfError(error, this.#deps.log);
+    } finally {
+      this.#heldBytes -= size;
+    }
+  }
+
+  async #storeInTurn(
+    sender: Sender,
+    decode: () => Decoding | MissingLabels,
+    origin: Origin,
+    turn: Turn,
+  ): Promise<WriteTally | MissingLabels> {
+    let decoding: Decoding | MissingLabels;
     try {
       decoding = decode();
     } catch (error) {
-      return { ...emptyTally, decodeError: errorText(error) };
+      turn.end();
+      return tallyOfError(error, this.#deps.log);
     }
-    const { decoded, settle } = decoding;
+    if ('missing' in decoding) {
+      turn.hold();
+      return decoding;
+    }
+    const tally = this.#store(sender, decoding, { ...origin, onStarted: () => turn.end() });
+    // Only a long batch has not started by now.
+    turn.hold();
+    return tally.finally(() => turn.end());
+  }
+
+  async #store({ rules }: Sender, { decoded, settle }: Decoding, origin: Origin): Promise<WriteTally> {
     const owned = withOwnedMetadata(decoded.batch, rules.metadataOwner);
     // Without its cache, the decoder of remote write 2.0 passes all metadata on too.
     const repeatsMetadata = isOtlp(rules) || origin.untilMs !== undefined;
@@ -88,14 +161,5 @@ export class PartWriter {
       throw new CodedError(actorErrorCodes.unavailable, outcome.unavailableReason ?? '');
     if (repeatsMetadata && outcome.unavailableReason === undefined) this.#metadata.noteStored(batch);
     return tally;
-  }
-
-  #forgetMovedShards(): void {
-    const { view, router } = this.#deps;
-    const owned = [...view.table.shards.keys()].filter((shard) => router.isOwn(shard));
-    for (const shard of owned) this.#cachedShards.add(shard);
-    if (this.#cachedShards.size === 0 || owned.length > this.#cachedShards.size * ownedShareMin) return;
-    this.decoders.clear();
-    this.#cachedShards = new Set(owned);
   }
 }

@@ -20,12 +20,12 @@ import { Placer } from '../batch_split.ts';
 import { Decoders, type SenderRules } from './decoders.ts';
 import { canPlaceAsSent, PartPlacement } from './part_placement.ts';
 
-const decoders = new Decoders(1e9);
-const { cutOtlp } = await decoders.loadOtlp();
 const table = {
   ...emptyTable(4),
   placement: { since: 1, jobs: [{ job: 'b', labels: ['pod', 'tenant'], mixedUntilMs: 0 }] },
 };
+const decoders = new Decoders(() => 1e9, { table });
+const { cutOtlp } = await decoders.loadOtlp();
 const runs = { seed: 1, numRuns: 100 };
 const decode = (rules: SenderRules, bytes: Uint8Array) =>
   decoders.decodeUncached({ rules, key: '' }, bytes).decoded;
@@ -37,7 +37,7 @@ function cut(rules: SenderRules, bytes: Uint8Array, choice: PartChoice) {
 
 /** This worker has shard 0, and each other shard has its own worker. */
 function partsOf(rules: SenderRules, bytes: Uint8Array) {
-  const placement = new PartPlacement(table, rules, (_, shard) => shard || undefined);
+  const placement = new PartPlacement(table, rules, (_, shard) => (shard === 0 ? undefined : `${shard}`));
   return Array.from(cut(rules, bytes, placement), ([part, ofPart]) => ({
     shard: placement.destinations.get(part)?.shards[0] ?? 0,
     ...decode(rules, ofPart),
@@ -184,7 +184,7 @@ test('series that relabeling may merge are decoded by one worker', () => {
 
 test('the caches of all senders stay within one budget', () => {
   const budgetBytes = 300_000;
-  const bounded = new Decoders(budgetBytes);
+  const bounded = new Decoders(() => budgetBytes, { table });
   let mostBytes = 0;
   for (let request = 0; request < 80; request++) {
     const consumer = `tenant-${request >> 3}`;

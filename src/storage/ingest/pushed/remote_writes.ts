@@ -5,13 +5,11 @@
 import {
   cutWrite,
   cutWrite2,
-  type PartChoice,
   type Parts,
   RemoteRequestError,
-  type RemoteWriteMetrics,
   uncompressWrite,
 } from '../../../formats/remote/index.ts';
-import { type Clock, CodedError, errorText, type Logger, snappyCompress } from '../../../lib/base/index.ts';
+import { type Clock, CodedError, errorText, type Logger } from '../../../lib/base/index.ts';
 import type {
   ClusterView,
   OtlpRequest,
@@ -21,50 +19,50 @@ import type {
 } from '../../shards/index.ts';
 import { type Router, routeDeadlineMs } from '../router.ts';
 import { requestBytesMax, type SenderRules } from './decoders.ts';
-import { decodeTally, encodePart, type ForwardedPart } from './part_codec.ts';
-import { canPlaceAsSent, type Destination, PartPlacement } from './part_placement.ts';
+import { type Cut, canPlaceAsSent, PartPlacement } from './part_placement.ts';
+import { type OutgoingPart, PartSender, type PartSenderDeps } from './part_sender.ts';
 import type { PartWriter } from './part_writer.ts';
-import { emptyTally, responseOf, sumOf, type WriteTally } from './write_tally.ts';
+import { responseOf, sumOf, tallyOfError, type WriteTally } from './write_tally.ts';
 
-/** The owner gets the time to report that its own deadline has passed. */
-const forwardDeadlineMs = routeDeadlineMs + 3_000;
-
-export interface RemoteWritesDeps {
+export interface RemoteWritesDeps extends PartSenderDeps {
   readonly view: ClusterView;
   readonly router: Pick<Router, 'isOwn' | 'owners'>;
-  readonly peers: Pick<PeerChannel, 'workerOf' | 'write'>;
+  readonly peers: PartSenderDeps['peers'] & Pick<PeerChannel, 'workerOf'>;
   readonly partWriter: PartWriter;
-  readonly metrics: RemoteWriteMetrics;
   readonly clock: Clock;
   readonly log: Logger;
 }
 
 interface Received {
   readonly rules: SenderRules;
-  /** The request as protobuf, which the next request may overwrite. Throws RemoteRequestError, as does `cut`. */
+  /** The request as protobuf, which the next request may overwrite. Throws RemoteRequestError. */
   readonly read: () => Uint8Array;
-  readonly cut: (bytes: Uint8Array, choice: PartChoice) => Parts;
+  readonly cut: Cut;
 }
 
 export class RemoteWrites {
   readonly #deps: RemoteWritesDeps;
+  readonly #sender: PartSender;
   #ownsAll = false;
+  /** Resolves when the last OTLP request has been read. */
+  #lastOtlp: Promise<unknown> = Promise.resolve();
 
   constructor(deps: RemoteWritesDeps) {
     this.#deps = deps;
+    this.#sender = new PartSender(deps);
     this.#followView();
     deps.view.onUpdate(() => this.#followView());
   }
 
   /** Never rejects because of the request's content. */
   async write({ body, ...rules }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
-    const { metrics } = this.#deps;
+    const { metrics, log } = this.#deps;
     const cut = rules.protocol === 1 ? cutWrite : cutWrite2;
     const tally = await this.#route({
       rules,
       read: () => uncompressWrite(body, requestBytesMax),
       cut,
-    }).catch(unreadable);
+    }).catch((error: unknown) => tallyOfError(error, log));
     metrics.invalidLabels.inc(tally.rejected);
     return this.#respond(rules.protocol, tally);
   }
@@ -76,10 +74,14 @@ export class RemoteWrites {
   async writeOtlp({ body, ...rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
     const { partWriter, log } = this.#deps;
     const { readOtlpBody, cutOtlp } = await partWriter.decoders.loadOtlp();
-    const tally = await readOtlpBody(body).then(
-      (bytes) => this.#route({ rules, read: () => bytes, cut: cutOtlp }).catch(unreadable),
-      (error: unknown): WriteTally => ({ ...emptyTally, decodeError: errorText(error) }),
-    );
+    const reading = readOtlpBody(body);
+    // A small request is uncompressed sooner, and must not overtake a large one.
+    const inTurn = Promise.allSettled([reading, this.#lastOtlp]).then(() => undefined);
+    this.#lastOtlp = inTurn;
+    await inTurn;
+    const tally = await reading
+      .then((bytes) => this.#route({ rules, read: () => bytes, cut: cutOtlp }))
+      .catch((error: unknown) => tallyOfError(error, log));
     if (tally.untranslated !== undefined) {
       const { points, reason } = tally.untranslated;
       log.warn({ refused: points, err: reason }, 'Dropped OTLP metrics that cannot be translated');
@@ -103,39 +105,47 @@ export class RemoteWrites {
   async #route({ rules, read, cut }: Received): Promise<WriteTally> {
     const { view, router, peers, partWriter } = this.#deps;
     const sender = { rules, key: JSON.stringify(rules) };
-    if (this.#ownsAll || !canPlaceAsSent(rules)) return partWriter.write(sender, read(), {});
+    if (this.#ownsAll || !canPlaceAsSent(rules)) return partWriter.write(sender, read());
     const placement = new PartPlacement(view.table, rules, (owner, shard) =>
       router.isOwn(shard) ? undefined : peers.workerOf(owner, shard),
     );
-    const tallies = Array.from(cut(read(), placement), ([part, bytes]) => {
+    const parts = placement.cut(read(), cut);
+    let copies: Parts | undefined;
+    // Few parts are needed twice, and cutting the request again for those costs less than keeping them all.
+    const cutAgain = (part: number): Uint8Array => {
+      copies ??= new Map(
+        Array.from(placement.cut(read(), cut), ([at, bytes]) => [at, new Uint8Array(bytes)]),
+      );
+      return copies.get(part) as Uint8Array;
+    };
+    const tallies = Array.from(parts, ([part, bytes]) => {
       const destination = placement.destinations.get(part);
       return destination === undefined
-        ? partWriter.write(sender, bytes, {})
-        : this.#forward(destination, { sender, body: snappyCompress(bytes) });
+        ? partWriter.write(sender, bytes)
+        : this.#forward({ destination, sender, bytes, cutAgain: () => cutAgain(part) });
     });
     return (await Promise.all(tallies)).reduce(sumOf);
   }
 
-  async #forward({ owner, shards }: Destination, part: ForwardedPart): Promise<WriteTally> {
-    const { router, peers, partWriter, metrics, clock, log } = this.#deps;
+  async #forward(part: OutgoingPart): Promise<WriteTally> {
+    const { router, partWriter, metrics, clock, log } = this.#deps;
+    const { owner, shards } = part.destination;
     const untilMs = clock.monotonicMs() + routeDeadlineMs;
+    const abandoned = new AbortController();
     try {
-      const response = peers.write(owner, shards[0] as number, encodePart(part), forwardDeadlineMs);
-      return decodeTally(await router.owners.whileOwner(shards, owner, response));
+      const tally = await router.owners.whileOwner(shards, owner, this.#sender.send(part, abandoned.signal));
+      if (tally.isOwnerFull) metrics.failedForwards.inc({ reason: 'owner_full' });
+      return tally;
     } catch (error) {
-      const isExpected = error instanceof CodedError;
-      metrics.failedForwards.inc({ reason: isExpected ? error.code : 'internal' });
-      log[isExpected ? 'debug' : 'warn'](
-        { owner, err: errorText(error) },
-        'Failed to forward a part of a write; routing it again',
-      );
+      abandoned.abort(error);
+      if (error instanceof RemoteRequestError || !(error instanceof CodedError))
+        return tallyOfError(error, log);
+      metrics.failedForwards.inc({ reason: error.code });
+      log.debug({ owner, err: errorText(error) }, 'Failed to forward a part of a write; routing it again');
       // The part's shards may have several owners by now, and rules must learn which series could not be stored.
-      return partWriter.repeat(part, untilMs);
+      return partWriter
+        .repeat(part.sender, part.cutAgain, untilMs)
+        .catch((cause: unknown) => tallyOfError(cause, log));
     }
   }
-}
-
-function unreadable(error: unknown): WriteTally {
-  if (!(error instanceof RemoteRequestError)) throw error;
-  return { ...emptyTally, decodeError: errorText(error) };
 }

@@ -1,6 +1,11 @@
 /** What became of a part of a request, in a form that can be summed, and the response that follows from the sum. */
 
-import type { DecodedRemoteWrite, Relabeled } from '../../../formats/remote/index.ts';
+import {
+  type DecodedRemoteWrite,
+  type Relabeled,
+  RemoteRequestError,
+} from '../../../formats/remote/index.ts';
+import { errorText, type Logger } from '../../../lib/base/index.ts';
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
 import { SampleVerdict } from '../../tsdb/index.ts';
@@ -24,6 +29,8 @@ export interface WriteTally {
   readonly limitError?: string | undefined;
   readonly storeError?: string | undefined;
   readonly relabeled?: Relabeled | undefined;
+  /** The owner has refused the part for its memory. Not summed. */
+  readonly isOwnerFull?: true;
   // OTLP data points that are dropped without failing the request.
   readonly untranslated?: DroppedPoints;
   readonly overtaken?: DroppedPoints;
@@ -38,6 +45,13 @@ export const emptyTally: WriteTally = {
   refused: 0,
   rejected: 0,
 };
+
+/** A sender drops what gets a 400, so only a fault of its request may cause one. */
+export function tallyOfError(error: unknown, log: Logger): WriteTally {
+  if (error instanceof RemoteRequestError) return { ...emptyTally, decodeError: errorText(error) };
+  log.error({ err: error }, 'Failed to process a write; its sender is told to retry');
+  return { ...emptyTally, unavailableError: `internal error: ${errorText(error)}` };
+}
 
 export function tallyOf(
   { batch, rejected, firstError, zeroSamplesAt = [], relabeled }: DecodedRemoteWrite,

@@ -156,3 +156,39 @@ test('a sender that sends one request after another does not wait for the reques
       await write(cluster.node('node-1'), seriesOf(range(10)), nowMs(cluster));
     assert.equal(requests, 100);
   }));
+
+test('requests that do not wait for each other keep their order, with new series, long ones and several workers', () =>
+  run({ workers: 2, nodes: 3 }, async (cluster) => {
+    const node = cluster.node('node-1');
+    const writes = [];
+    for (let i = 0; i < 60; i++, await cluster.pause(i % 10 === 0 ? 300 : 1)) {
+      const added = seriesOf(range(1 + (i >> 3)), { __name__: 'added' });
+      const long = i === 30 ? range(5_000).map((id) => ({ ...seriesOf([0])[0], id: `${id}` })) : [];
+      writes.push(write(node, [...long, ...seriesOf(range(16)), ...added], nowMs(cluster)));
+    }
+    assert.deepEqual(
+      new Set((await Promise.all(writes)).map(({ message }) => message)),
+      new Set([undefined]),
+    );
+    assert.ok((await node.counted('torchring_remote_write_resent_parts_total')) > 0);
+  }));
+
+test('when nodes join under writes, no part fails and the old nodes keep their caches', () =>
+  run({ nodes: 2, copies: 1 }, async (cluster) => {
+    const [entry, old] = [cluster.node('node-1'), cluster.node('node-2')];
+    const owned = () => cluster.table.shards.filter(({ owner }) => owner === old.id).length;
+    const series = seriesOf(range(40));
+    await write(entry, series, nowMs(cluster));
+    const [before, cachedBytes] = [owned(), await old.counted('torchring_series_cache_bytes')];
+    const added = Promise.all([cluster.add('node').start(), cluster.add('node').start()]);
+    let requests = 1;
+    for (const endMs = nowMs(cluster) + 20_000; owned() > before / 2 && nowMs(cluster) < endMs; requests++) {
+      await cluster.pause(1);
+      assert.equal((await write(entry, series, nowMs(cluster))).status, 204);
+    }
+    await added;
+    assert.ok(owned() <= before / 2);
+    assert.ok((await old.counted('torchring_series_cache_bytes')) >= cachedBytes);
+    assert.equal(await queried(cluster, 'sum(count_over_time(m[5m]))'), requests * series.length);
+    assert.equal(await entry.counted('torchring_remote_write_failed_forwards_total'), 0);
+  }));
