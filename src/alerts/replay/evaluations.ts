@@ -1,14 +1,7 @@
 /** Computes the past evaluations of rules as range queries, one window of steps at a time. */
 import { errorText, Pace } from '../../lib/base/index.ts';
 import { formatGoTime, type SeriesColumns } from '../../lib/model/index.ts';
-import { isMemoryError } from '../../lib/promql/index.ts';
-import {
-  bytesOfSeries,
-  ExecutionError,
-  QueryError,
-  type QueryValue,
-  TooManySamplesError,
-} from '../../query/promql/index.ts';
+import { bytesOfSeries, ExecutionError, QueryError, type QueryValue } from '../../query/promql/index.ts';
 import { type QuerySpec, vectorOf } from '../../query/serving/index.ts';
 import {
   confiner,
@@ -56,7 +49,7 @@ interface Replay extends TimeRange {
 class OverlayTooLargeError extends ExecutionError {}
 
 const isTooLarge = (error: unknown): boolean =>
-  isMemoryError(error) || error instanceof TooManySamplesError || error instanceof OverlayTooLargeError;
+  (error instanceof QueryError && error.limit !== undefined) || error instanceof OverlayTooLargeError;
 
 const responseOf = (vector: readonly VectorSample[]): QueryResponse => ({
   vector,

@@ -40,10 +40,11 @@ export interface ConnectionConfig extends ProxyConfig {
 }
 
 const attemptsMax = 4;
-const dialTimeoutText = 'dial tcp: i/o timeout';
 
-const isRouteLost = ({ message, code }: NodeJS.ErrnoException): boolean =>
-  message === dialTimeoutText || code === 'EHOSTUNREACH' || code === 'ENETUNREACH';
+class DialTimeoutError extends Error {}
+
+const isRouteLost = (error: NodeJS.ErrnoException): boolean =>
+  error.code === 'EHOSTUNREACH' || error.code === 'ENETUNREACH' || error instanceof DialTimeoutError;
 
 /** Reads the TLS files; rejects with an Error that names the first missing one. To be destroyed by the caller. */
 export async function openDispatcher(
@@ -177,7 +178,7 @@ export class HttpConnections {
     const dial = new AbortController();
     const abort = (): void => dial.abort(signal.reason);
     const timer = systemClock.after(this.#limits.connectTimeoutMs, () =>
-      dial.abort(new Error(dialTimeoutText)),
+      dial.abort(new DialTimeoutError('dial tcp: i/o timeout')),
     );
     signal.addEventListener('abort', abort);
     this.#dials.add(dial);

@@ -8,6 +8,8 @@ interface Failure extends Error {
   readonly address?: string;
   readonly port?: number;
   readonly hostname?: string;
+  /** Why a name server gave no result. */
+  readonly reason?: string;
   /** The bytes that the HTTP parser rejected, and how many of them it had read. */
   readonly rawPacket?: Buffer;
   readonly bytesParsed?: number;
@@ -48,8 +50,7 @@ export function requestErrorText(cause: unknown): string {
     case 'ENOTFOUND':
       return `dial tcp: lookup ${hostname ?? address}: no such host`;
     case 'EAI_AGAIN':
-      if (cause.message.startsWith('lookup ')) return `dial tcp: ${cause.message}`;
-      return `dial tcp: lookup ${hostname ?? address}: server misbehaving`;
+      return `dial tcp: lookup ${hostname ?? address}: ${(cause as Failure).reason ?? 'server misbehaving'}`;
     case 'ECONNRESET':
       return 'read tcp: read: connection reset by peer';
   }

@@ -6,14 +6,23 @@ import { CodedError } from '../base/index.ts';
 
 export type QueryErrorType = 'bad_data' | 'execution' | 'timeout' | 'canceled' | 'internal';
 
+type QueryLimit = 'memory' | 'samples';
+
 /** The base of all query errors; `code` equals `errorType`. */
 export class QueryError extends CodedError {
   override readonly name: string = 'QueryError';
   readonly errorType: QueryErrorType;
+  /** The limit that the query has exceeded. Unlike the error's class, it also arrives from another node. */
+  readonly limit: QueryLimit | undefined;
 
-  constructor(errorType: QueryErrorType, message: string, options?: { cause?: unknown }) {
+  constructor(
+    errorType: QueryErrorType,
+    message: string,
+    options?: { cause?: unknown; limit?: QueryLimit | undefined },
+  ) {
     super(errorType, message, options);
     this.errorType = errorType;
+    this.limit = options?.limit;
   }
 }
 
@@ -45,7 +54,9 @@ export class ExecutionError extends QueryError {
 export class TooManySamplesError extends QueryError {
   override readonly name = 'TooManySamplesError';
   constructor() {
-    super('execution', 'query processing would load too many samples into memory in query execution');
+    super('execution', 'query processing would load too many samples into memory in query execution', {
+      limit: 'samples',
+    });
   }
 }
 
@@ -56,6 +67,7 @@ export class MemoryLimitError extends QueryError {
     super(
       'execution',
       `query processing would need more than ${bytesMax} bytes of memory (--query.max-memory)`,
+      { limit: 'memory' },
     );
   }
 }
@@ -108,11 +120,10 @@ export class NodeMemoryError extends QueryError {
     super(
       'execution',
       'query refused because a node is close to its memory limit (--memory.limit); retry, or select fewer series or steps',
+      { limit: 'memory' },
     );
   }
 }
 
-/** Also recognizes the error of another node, of which only the text arrives. */
-export function isMemoryError(error: unknown): boolean {
-  return error instanceof QueryError && /\(--(query\.max-memory|memory\.limit)\)/.test(error.message);
-}
+export const isMemoryError = (error: unknown): boolean =>
+  error instanceof QueryError && error.limit === 'memory';

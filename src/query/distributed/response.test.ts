@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { okResponse, okResponseInSteps, openResponse } from './response.ts';
+import {
+  MemoryLimitError,
+  NodeMemoryError,
+  QueryError,
+  TooManySamplesError,
+} from '../../lib/promql/index.ts';
+import { errorResponse, okResponse, okResponseInSteps, openResponse } from './response.ts';
 
 test('a large payload is copied into its response in several steps', () => {
   const payload = Buffer.alloc(9e6, 'abcdefg');
@@ -10,4 +16,14 @@ test('a large payload is copied into its response in several steps', () => {
     assert.ok(payload.equals(opened.payload));
     assert.deepEqual(opened.unreadable, unreadable);
   }
+});
+
+test('the limit that a query has exceeded arrives from another node, also from one of 0.8.0', () => {
+  const errors = [new MemoryLimitError(1), new NodeMemoryError(), new TooManySamplesError()];
+  for (const [i, { message, limit }] of errors.entries())
+    for (const sent of [
+      new QueryError('execution', 'reworded', { limit }),
+      new QueryError('execution', message),
+    ])
+      assert.throws(() => openResponse(errorResponse(sent)), { limit: i < 2 ? 'memory' : 'samples' });
 });

@@ -7,6 +7,7 @@ import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.
 import { doubtReason, lostSamplesReason, StaleTableError } from '../../lib/model/index.ts';
 import { SeriesApartError } from '../../lib/promql/index.ts';
 import { QueryError, type QueryErrorType } from '../promql/index.ts';
+import { limitFrom0_8 } from './compat/limit_0_8.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
 import type { ShardRead } from './shard_reads.ts';
 
@@ -38,6 +39,7 @@ interface WireError {
   readonly code: string;
   readonly message: string;
   readonly errorType?: QueryErrorType;
+  readonly limit?: QueryError['limit'];
   readonly asked?: number;
   readonly known?: number;
   readonly misplaced?: Misplaced;
@@ -83,7 +85,7 @@ function wireOf(error: unknown): WireError {
   const { code, message } = error;
   if (error instanceof SeriesApartError) return { code: seriesApart, message };
   if (error instanceof MisplacedSeriesError) return { code, message, misplaced: error.misplaced };
-  if (error instanceof QueryError) return { code, message, errorType: error.errorType };
+  if (error instanceof QueryError) return { code, message, errorType: error.errorType, limit: error.limit };
   if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
   return { code, message: errorText(error) };
 }
@@ -117,7 +119,8 @@ export function openResponse(response: Uint8Array): Opened {
     };
   }
   const wire = JSON.parse(new TextDecoder().decode(response.subarray(1))) as WireError;
-  if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message);
+  if (wire.errorType !== undefined)
+    throw new QueryError(wire.errorType, wire.message, { limit: wire.limit ?? limitFrom0_8(wire.message) });
   if (wire.misplaced !== undefined) throw new MisplacedSeriesError(wire.misplaced);
   if (wire.code === seriesApart) throw new SeriesApartError();
   if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);

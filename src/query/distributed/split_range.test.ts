@@ -13,7 +13,8 @@ function queryOf(daysMax: number, calls: number[] = []) {
   return async (startMs: number, endMs: number): Promise<CoordinatedResult> => {
     const length = Math.floor((endMs - startMs) / dayMs) + 1;
     calls.push(length);
-    if (length > daysMax) throw new QueryError('execution', new MemoryLimitError(1).message);
+    if (length > daysMax)
+      throw new QueryError('execution', new MemoryLimitError(1).message, { limit: 'memory' });
     const timestamps = Float64Array.from({ length }, (_, i) => startMs + i * dayMs);
     const series = [{ labels: Labels.empty, timestamps, values: timestamps }];
     const stats = { samples: { totalSamples: length, peakSamples: length, workMs: 1 }, timings: {} };

@@ -181,7 +181,9 @@ export const pagerduty: Notifier<PagerdutyConfig> = {
     }
     // The v1 API reports its rate limit with status 403.
     await http.request(
-      usesV1(config) ? { url: v1Url, json, retryStatuses: [403] } : { url: config.url, json },
+      usesV1(config)
+        ? { url: v1Url, json, isTemporary: ({ status }) => status === 403 }
+        : { url: config.url, json },
     );
   },
 };

@@ -26,8 +26,8 @@ interface ServiceRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly json?: unknown;
   readonly body?: string;
-  /** Statuses that are retried in addition to 5xx, 408 and 429. */
-  readonly retryStatuses?: readonly number[] | 'all';
+  /** Refusals that are retried in addition to 5xx, 408 and 429. */
+  readonly isTemporary?: (response: PostResponse) => boolean;
   /** For a service that states its wait in the body of a refusal, instead of in `Retry-After`. */
   readonly retryAfterMs?: (response: PostResponse) => number | undefined;
   /** The response is not shown by `test-receiver`. */
@@ -65,9 +65,8 @@ export class ServiceHttp {
       this.#notification.onResponse(statusText(status) + (request.hasSecretResponse ? '' : body));
       return response;
     }
-    const { retryStatuses = [] } = request;
     const retry =
-      status >= 500 || retryStatuses === 'all' || [...temporaryStatuses, ...retryStatuses].includes(status);
+      status >= 500 || temporaryStatuses.includes(status) || request.isTemporary?.(response) === true;
     const reason = status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
     const redirect =
       status < 400 && 'location' in response.headers ? ' (a redirect that was not followed)' : '';

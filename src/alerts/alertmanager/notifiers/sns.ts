@@ -108,10 +108,7 @@ export const sns: Notifier<SnsConfig> = {
         isUnanswered: true,
       });
     });
-    await http.request({ ...request, headers }).catch((cause: unknown) => {
-      // AWS also reports throttling with status 400.
-      if (!errorText(cause).includes('<Code>Throttl')) throw cause;
-      throw new NotifyError('clientError', true, errorText(cause), { cause });
-    });
+    // AWS also reports throttling with status 400.
+    await http.request({ ...request, headers, isTemporary: ({ text }) => text.includes('<Code>Throttl') });
   },
 };

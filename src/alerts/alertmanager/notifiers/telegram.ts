@@ -94,7 +94,7 @@ export const telegram: Notifier<TelegramConfig> = {
           message_thread_id: String(config.messageThreadId || ''),
         }),
       },
-      retryStatuses: 'all',
+      isTemporary: () => true,
       retryAfterMs,
     });
     if (parseResponse<{ ok: boolean }>(response).ok !== true) throw rejected(response, { retry: true });

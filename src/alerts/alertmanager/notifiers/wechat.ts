@@ -108,7 +108,7 @@ export const wechat: Notifier<WechatConfig> = {
         markdown: { content: '' },
         [config.messageType]: { content: await notification.text(config.message) },
       },
-      retryStatuses: 'all',
+      isTemporary: () => true,
     });
     const { errcode = 0 } = parseResponse<{ errcode: number }>(response);
     if (errcode === tokenExpiredCode) tokens.delete(config);

@@ -135,4 +135,4 @@ class Names {
 const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
 
 const lookupError = (code: string, hostname: string, reason: string): Error =>
-  Object.assign(new Error(`lookup ${hostname}: ${reason}`), { code, hostname });
+  Object.assign(new Error(`lookup ${hostname}: ${reason}`), { code, hostname, reason });

@@ -1,6 +1,6 @@
 /** "What changed?": ranks the metrics of a selector by how much a range differs from the time before. See docs/design/queries.md. */
 import { formatDuration, Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
-import { isMemoryError, parseSelector, QueryError } from '../../promql/index.ts';
+import { parseSelector, QueryError } from '../../promql/index.ts';
 import { type Period, type Reader, selectorText } from '../reader.ts';
 import type { ChangesTask, ChangesView, Range } from '../types.ts';
 import { baselineSteps, baselineValuesMin } from './baseline.ts';
@@ -47,8 +47,7 @@ const named = (name: string, matchers: readonly Matcher[]): Matcher[] => [
 
 const periodOf = ({ startMs, endMs }: Range): Period => ({ fromMs: startMs, toMs: endMs });
 
-const isTooLarge = (error: unknown): boolean =>
-  isMemoryError(error) || (error instanceof QueryError && error.message.includes('too many samples'));
+const isTooLarge = (error: unknown): boolean => error instanceof QueryError && error.limit !== undefined;
 
 const isOfOneQuery = (error: unknown): error is QueryError =>
   error instanceof QueryError && ['execution', 'timeout'].includes(error.errorType);
