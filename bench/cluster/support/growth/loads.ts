@@ -1,15 +1,11 @@
-/** The loads of `growth.ts`. Requests take the nodes in turn, as behind a load balancer. */
+/** The loads of `growth.ts` that have a fixed rate. Requests take the nodes in turn, as behind a load balancer. */
 import assert from 'node:assert/strict';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { send } from '../../../peers/measure.ts';
 import type { PeerProcess } from '../../../peers/process.ts';
-import { bodies } from '../../../peers/requests.ts';
 import { serveSmallExporters } from '../../../workload/small_exporters.ts';
-import { SmallTargets } from '../../../workload/small_targets.ts';
 import { panelsOf, rulesOf } from '../scale_out_loads.ts';
-import { assertStored } from '../scattered_writes.ts';
 
 type Nodes = readonly PeerProcess[];
 
@@ -76,36 +72,6 @@ async function query(nodes: Nodes, index: number, path: string, params: Record<s
 async function assertValue(nodes: Nodes, expr: string, expected: number): Promise<void> {
   const [first] = await query(nodes, 0, 'query', { query: expr });
   assert.equal(Number(first?.value?.[1]), expected, expr);
-}
-
-async function writes(_directory: string, share: number): Promise<RunningLoad> {
-  const perSecond = 20 * share;
-  // The extra request makes a round no multiple of the nodes, so every series enters at every node.
-  const roundRequests = 96 * share + 1;
-  const intervalMs = (roundRequests * 1000) / perSecond;
-  let samples = 0;
-  return {
-    config: {},
-    drive: (nodes, signal) => {
-      const shape = { targets: 50 * roundRequests, seriesPerTarget: 40, intervalMs };
-      const source = bodies(new SmallTargets({ ...shape, startMs: Date.now() - 60_000 }), Infinity);
-      return atRate(perSecond, roundRequests, signal, (index) => {
-        const body = source.next().value;
-        samples += body.samples;
-        return deliver(`${nodes[index % nodes.length]?.url}/api/v1/write`, new Uint8Array(body.bytes));
-      });
-    },
-    verify: (nodes) => assertStored(nodes, samples),
-  };
-}
-
-/** Retries as Prometheus does, since new nodes may refuse requests while they compile their code. */
-async function deliver(url: string, body: Uint8Array<ArrayBuffer>, attempts = 10): Promise<void> {
-  await send(url, body).catch(async (error: unknown) => {
-    if (attempts === 1) throw error;
-    await sleep(500);
-    await deliver(url, body, attempts - 1);
-  });
 }
 
 /** Jobs of four targets. */
@@ -189,7 +155,6 @@ async function discovery(directory: string, share: number): Promise<RunningLoad>
 }
 
 export const loads: Readonly<Record<string, Load>> = {
-  writes: { title: '40,000 pushed samples a second', prepare: writes },
   rules: { title: '1,000 small rules', prepare: rules },
   graphs: { title: '40 graphs a second', prepare: graphs },
   targets: { title: '600 targets', prepare: targets },

@@ -16,18 +16,31 @@ export interface Setup {
   readonly share: number;
 }
 
-/** All but the memory is less what the node uses without the load. */
 export interface NodeCost {
-  /** In a minute. */
-  readonly cpuSeconds: number;
+  readonly cpu: number;
   readonly megabytes: number;
-  /** Served in a second. */
+  /** The RPCs that it served. */
   readonly requests: number;
-  /** Of the WAL, in a second. */
+  /** Of the WAL. */
   readonly commits: number;
 }
 
-export async function measure(load: Load, { nodes, workers, share }: Setup): Promise<NodeCost[]> {
+export interface Case {
+  readonly title: string;
+  readonly units: Readonly<Record<keyof NodeCost, string>>;
+  readonly hasFixedRate: boolean;
+  measure(setup: Setup): Promise<NodeCost[]>;
+}
+
+/** All but the memory is less what the node uses without the load. */
+export const atFixedRate = (load: Load): Case => ({
+  title: load.title,
+  units: { cpu: 's/min', megabytes: 'MB', requests: '/s', commits: '/s' },
+  hasFixedRate: true,
+  measure: (setup) => measure(load, setup),
+});
+
+async function measure(load: Load, { nodes, workers, share }: Setup): Promise<NodeCost[]> {
   const directory = await mkdtemp(join(tmpdir(), 'torchring-bench-growth-'));
   const running = await load.prepare(directory, share);
   const stop = new AbortController();
@@ -47,7 +60,7 @@ export async function measure(load: Load, { nodes, workers, share }: Setup): Pro
     return loaded.map((cost, index) => difference(cost, resting[index] as NodeCost));
   } finally {
     running.close?.();
-    await Promise.all(cluster?.nodes.map((node) => node.kill()) ?? []);
+    await cluster?.kill();
     await rm(directory, { recursive: true, force: true });
   }
 }
@@ -62,7 +75,7 @@ function ratesOf(nodes: readonly PeerProcess[], durationMs: number): Promise<Nod
       const after = node.usage();
       const counts = await countsOf(node);
       return {
-        cpuSeconds: ((after.cpuSeconds - before.cpuSeconds) * 60) / seconds,
+        cpu: ((after.cpuSeconds - before.cpuSeconds) * 60) / seconds,
         megabytes: after.residentBytes / 1e6,
         requests: (counts.requests - countsBefore.requests) / seconds,
         commits: (counts.commits - countsBefore.commits) / seconds,
@@ -71,7 +84,7 @@ function ratesOf(nodes: readonly PeerProcess[], durationMs: number): Promise<Nod
   );
 }
 
-async function countsOf({ url }: PeerProcess): Promise<Pick<NodeCost, 'requests' | 'commits'>> {
+export async function countsOf({ url }: PeerProcess): Promise<Pick<NodeCost, 'requests' | 'commits'>> {
   const text = await (await fetch(`${url}/metrics`)).text();
   const read = (name: string): number => Number(new RegExp(`^${name} (.+)`, 'm').exec(text)?.[1]);
   return {
@@ -81,7 +94,7 @@ async function countsOf({ url }: PeerProcess): Promise<Pick<NodeCost, 'requests'
 }
 
 const difference = (loaded: NodeCost, resting: NodeCost): NodeCost => ({
-  cpuSeconds: loaded.cpuSeconds - resting.cpuSeconds,
+  cpu: loaded.cpu - resting.cpu,
   megabytes: loaded.megabytes,
   requests: loaded.requests - resting.requests,
   commits: loaded.commits - resting.commits,
