@@ -1,6 +1,6 @@
 /** A peer as a process: started, watched through /proc, stopped. For Linux. */
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { peersDirectory } from '../../src/lib/base/testing/peer.ts';
@@ -38,6 +38,19 @@ export function usageOf(pid: number): Usage {
     peakBytes: kilobytes('VmHWM') * 1024,
     cpuSeconds: ticks / ticksPerSecond,
   };
+}
+
+/** /proc/PID/stat counts in ticks of 10 ms, which is more than a small request takes. */
+export function cpuMsOf(pid: number): number {
+  let nanoseconds = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      nanoseconds += Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, 'utf8'), 10);
+    } catch {
+      // The thread has ended.
+    }
+  }
+  return nanoseconds / 1e6;
 }
 
 /** Of this process's children that have ended. */

@@ -93,7 +93,7 @@ export async function ownMetric({ urls }: Pick<Server, 'urls'>, name: string): P
 }
 
 /** Rule evaluations that have neither failed nor been held. */
-export async function ruleEvaluations(server: Server): Promise<number> {
+export async function ruleEvaluations(server: Pick<Server, 'urls'>): Promise<number> {
   const [all = 0, ...others] = await Promise.all(
     [
       'prometheus_rule_evaluations_total',

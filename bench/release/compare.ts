@@ -6,18 +6,28 @@ import { currentProgram } from '../../test/harness/node.ts';
 import { type Figure, progress } from '../figure.ts';
 import { chosen, numberIn, variable } from '../peers/variables.ts';
 import { backlog } from './support/backlog.ts';
+import { idle } from './support/idle.ts';
+import { dashboards, scrapesAndRules } from './support/kubernetes.ts';
 import type { Load } from './support/load.ts';
+import { restart } from './support/restart.ts';
+import { storm } from './support/storm.ts';
 import { type Build, judge, type Outcome, type Row } from './support/trial.ts';
 import { recordedWrites } from './support/writes.ts';
 
 const releases = [release, refusedRelease];
 
-const loads: Readonly<Record<string, Load>> = {
-  'writes-1': recordedWrites({ nodes: 1, workers: 1, isSpread: false }),
-  'writes-3': recordedWrites({ nodes: 3, workers: 1, isSpread: false }),
-  'writes-spread': recordedWrites({ nodes: 3, workers: 1, isSpread: true }),
-  'writes-workers': recordedWrites({ nodes: 3, workers: 8, isSpread: true }),
-  backlog,
+/** Functions, because only the chosen loads need their variables. */
+const loads: Readonly<Record<string, () => Load>> = {
+  'writes-1': () => recordedWrites({ nodes: 1, workers: 1, isSpread: false }),
+  'writes-3': () => recordedWrites({ nodes: 3, workers: 1, isSpread: false }),
+  'writes-spread': () => recordedWrites({ nodes: 3, workers: 1, isSpread: true }),
+  'writes-workers': () => recordedWrites({ nodes: 3, workers: 8, isSpread: true }),
+  backlog: () => backlog,
+  rules: scrapesAndRules,
+  dashboards,
+  storm: () => storm,
+  restart: () => restart,
+  idle: () => idle,
 };
 
 /** `checkout`, the version of a release, or the directory of another checkout. */
@@ -62,7 +72,7 @@ function report(load: string, { rows, failures }: Outcome): void {
 
 export default async function* compareReleases(): AsyncGenerator<Figure> {
   const scale = numberIn('SCALE', 1, 0.01);
-  const wanted = chosen(loads, 'ROWS');
+  const wanted = chosen(loads, 'ROWS').map(([name, make]) => [name, make()] as const);
   const builds = chosenBuilds();
   const outcomes = new Map<string, Outcome>();
   for (const [name, load] of wanted) {

@@ -60,6 +60,7 @@ export interface Received {
     readonly groupLabels: Readonly<Record<string, string>>;
     readonly alerts: readonly {
       readonly status: string;
+      readonly startsAt: string;
       readonly labels: Readonly<Record<string, string>>;
     }[];
   };

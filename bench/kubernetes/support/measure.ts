@@ -41,12 +41,12 @@ interface GroupStatus {
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 export const mean = (values: readonly number[]): number => sum(values) / Math.max(1, values.length);
 
-async function groupsOf({ url }: PeerProcess): Promise<GroupStatus[]> {
+export async function groupsOf({ url }: PeerProcess): Promise<GroupStatus[]> {
   const response = await fetch(`${url}/api/v1/rules?exclude_alerts=true`);
   return ((await response.json()) as { data: { groups: GroupStatus[] } }).data.groups;
 }
 
-function meanGroupSeconds(statuses: readonly GroupStatus[]): Record<string, number> {
+export function meanGroupSeconds(statuses: readonly GroupStatus[]): Record<string, number> {
   const seconds = ({ evaluationTime, rules }: GroupStatus): number =>
     evaluationTime ?? sum(rules.map((rule) => rule.evaluationTime));
   const evaluated = statuses.filter((status) => seconds(status) > 0);

@@ -58,13 +58,13 @@ export interface ReceiverLayout {
 /** A cluster whose placement stays as it is during the replay. */
 export async function startReceivers(
   { nodes, workers, isSpread }: ReceiverLayout,
-  place: Pick<BenchClusterOptions, 'directory' | 'program'>,
+  place: Pick<BenchClusterOptions, 'directory' | 'program' | 'flags'>,
 ): Promise<BenchCluster> {
   const cluster = await BenchCluster.start({
     ...place,
     nodes,
     copies: Math.min(2, nodes),
-    flags: [`--workers=${workers}`],
+    flags: [`--workers=${workers}`, ...(place.flags ?? [])],
     config: JSON.stringify({ scrape_configs: isSpread ? withPlacement(undefined) : [] }),
     policy: 'spread_large_targets: false',
   });

@@ -6,7 +6,7 @@ export const phases = 7;
 export interface Measure {
   /** Lower is better. */
   readonly unit: string;
-  /** The smallest change that counts, if it is not `changeMin`. */
+  /** The smallest change that counts, if it is not 5 %. */
   readonly floor?: number;
 }
 

@@ -1,7 +1,7 @@
 /** Decides whether two builds differ, by the method of ClickHouse's performance tests. Lower values are better. */
 
 /** A smaller difference does not count, however certain it is. */
-export const changeMin = 0.05;
+const changeMin = 0.05;
 /** The share of the relabellings that a difference must reach. */
 const confidence = 0.95;
 /** If chance alone moves the medians further apart than this many times the smallest change, a tie says little. */
