@@ -6,8 +6,9 @@
 import type { PreviewView } from '../../src/alerts/replay/index.ts';
 import { TestNodes } from '../../test/harness/nodes.ts';
 import type { Figure } from '../figure.ts';
-import { bodiesOf, cpuMsOf } from '../peers/loaded.ts';
+import { bodiesOf } from '../peers/history_bodies.ts';
 import { send } from '../peers/measure.ts';
+import { cpuMsOf } from '../peers/process.ts';
 import { SmallTargets } from '../workload/small_targets.ts';
 
 const [weekMs, intervalMs, roundsAtOnce, runs] = [7 * 86_400_000, 60_000, 30, 5];

@@ -53,7 +53,7 @@ export async function* measurePeer(peer: Peer, load: Load): AsyncGenerator<Row> 
   }
 }
 
-export function memoryRows(
+function memoryRows(
   idle: Usage,
   fed: Usage,
   { series, samples }: Pick<Load, 'series' | 'samples'>,
@@ -82,7 +82,7 @@ export function feedInTurn(urls: readonly string[], path: string, atOnce = 1): P
 }
 
 /** No request overtakes the one `atOnce` before it. */
-export async function sendInTurn<Body>(
+async function sendInTurn<Body>(
   urls: readonly string[],
   bodies: Iterable<Body> | AsyncIterable<Body>,
   atOnce: number,

@@ -154,5 +154,3 @@ export const torchringNode: Peer = {
     return [{ what: 'disk after a stop: WAL and blocks', value: bytes / samples, unit: 'bytes/sample' }];
   },
 };
-
-export const peers: readonly Peer[] = [victoriaMetrics, prometheus, torchringNode];

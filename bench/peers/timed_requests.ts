@@ -1,7 +1,11 @@
-/** The latency and CPU time of one request to each of several servers, as figures beside each other. */
-import type { Figure } from '../figure.ts';
-import { median } from '../tsdb/support/goal.ts';
-import type { Server } from './loaded.ts';
+/** The latency and CPU time of one request to each of several servers. */
+
+export interface Server {
+  readonly name: string;
+  readonly url: string;
+  /** CPU time of all threads, to the microsecond. */
+  cpuMs(): number;
+}
 
 export interface TimedRequest {
   /** Below `/api/v1/`. */
@@ -15,11 +19,6 @@ export interface Timing {
   readonly ms: number;
   readonly cpuMs: number;
 }
-
-const warmUps = 3;
-const runsMin = 5;
-const runsMax = 15;
-const enoughMs = 15_000;
 
 /** One timing for each server. */
 export async function timeOnce(servers: readonly Server[], request: TimedRequest): Promise<Timing[]> {
@@ -42,33 +41,4 @@ export async function timeOnce(servers: readonly Server[], request: TimedRequest
       throw new Error(`${server.name}: ${url}: ${results} results instead of ${request.results}`);
   }
   return timings;
-}
-
-/** The servers take turns, so that a machine whose speed changes does so for all. */
-export async function timeWarm(servers: readonly Server[], request: TimedRequest): Promise<Timing[][]> {
-  for (let run = 0; run < warmUps; run++) await timeOnce(servers, request);
-  const runs: Timing[][] = [];
-  const endMs = performance.now() + enoughMs;
-  while (runs.length < runsMin || (runs.length < runsMax && performance.now() < endMs))
-    runs.push(await timeOnce(servers, request));
-  return runs;
-}
-
-/** The medians of the first server beside those of each other. */
-export function* figuresOf(
-  what: string,
-  servers: readonly Server[],
-  runs: readonly Timing[][],
-): Generator<Figure> {
-  for (const [key, figure] of [
-    ['ms', what],
-    ['cpuMs', `${what}, CPU`],
-  ] as const) {
-    const [value = 0, ...others] = servers.map(
-      (_, i) => Math.round(median(runs.map((run) => (run[i] as Timing)[key])) * 10) / 10,
-    );
-    if (others.length === 0) yield { figure, value, unit: 'ms' };
-    for (const [i, peerValue] of others.entries())
-      yield { figure, value, unit: 'ms', peer: (servers[i + 1] as Server).name, peerValue };
-  }
 }

@@ -21,7 +21,7 @@ export interface Pod {
 }
 
 /** A pod of some service, under a name that no other has. */
-export function drawPod(random: Random): Pod {
+function drawPod(random: Random): Pod {
   const number = random.below(services);
   const service = `${['orders', 'billing', 'search', 'users', 'cart', 'stock'][number % 6]}-${number}`;
   const suffix = (): string =>

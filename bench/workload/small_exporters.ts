@@ -3,13 +3,12 @@
  * A target has 40 series: 10 gauges, 2 counters of 10 series each and a histogram. Larger targets have more such counters.
  * Responses are prepared, and take turns.
  */
-import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { gzipSync } from 'node:zlib';
 
-export const seriesPerTarget = 40;
+const seriesPerTarget = 40;
 const variants = 32;
 
 export interface SmallExporters {
@@ -74,16 +73,4 @@ export async function serveSmallExporters(
     scrapeConfigs: `scrape_configs:\n  - job_name: app\n    static_configs: [{ targets: ${JSON.stringify(addresses)} }]\n`,
     close: () => void server.close().closeAllConnections(),
   };
-}
-
-/** The same in a process of its own, since the connections of two scrapers can exceed one process's limit on open files. */
-export async function forkSmallExporters(count: number): Promise<Omit<SmallExporters, 'addresses'>> {
-  const child = fork(import.meta.filename, [`${count}`], { execArgv: [] });
-  const [scrapeConfigs] = await once(child, 'message', { signal: AbortSignal.timeout(60_000) });
-  return { scrapeConfigs, close: () => void child.kill() };
-}
-
-if (process.argv[1] === import.meta.filename) {
-  process.on('disconnect', () => process.exit());
-  process.send?.((await serveSmallExporters(Number(process.argv[2]))).scrapeConfigs);
 }

@@ -7,9 +7,8 @@ import { promisify } from 'node:util';
 import { peersDirectory } from '../../../src/lib/base/testing/peer.ts';
 import type { Figure } from '../../figure.ts';
 import { whileRunning } from '../../peers/alone.ts';
-import { cpuMsOf } from '../../peers/loaded.ts';
 import { type Peer, prometheus, torchringNode, victoriaMetrics } from '../../peers/peer.ts';
-import { childrenCpuSeconds, type PeerProcess } from '../../peers/process.ts';
+import { childrenCpuSeconds, cpuMsOf, type PeerProcess } from '../../peers/process.ts';
 import { ownMetric } from '../../peers/side_by_side.ts';
 
 export interface Program {

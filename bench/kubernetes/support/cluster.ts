@@ -1,6 +1,5 @@
 /** The scrape targets of a Kubernetes cluster, labelled as kube-prometheus labels them. */
 import { Labels } from '../../../src/lib/model/index.ts';
-import type { Scrape, ScrapedTarget, ScrapeSource } from '../../workload/data_set.ts';
 import { apiServer, namespaceState, nodeState, podState, workloadState } from './control_plane_series.ts';
 import { cadvisorMachine, cadvisorPod, kubelet, nodeExporter } from './machine_series.ts';
 import {
@@ -12,7 +11,7 @@ import {
   type Workload,
   workloadsOf,
 } from './objects.ts';
-import { intervalMs, type LabelSet, noise, type Series, SeriesList, tickOf, valueAt } from './series.ts';
+import { intervalMs, type LabelSet, noise, type Series, SeriesList, tickOf } from './series.ts';
 
 export interface ClusterOptions {
   /** 1 is 150 machines of 40 pods, with 325,000 series. */
@@ -143,36 +142,3 @@ function podSlot(
 /** As stored with `honor_labels: true`. */
 export const storedLabels = (target: Target, { name, labels }: Series): Labels =>
   Labels.fromRecord({ ...target.labels, ...labels, __name__: name });
-
-/** Scrapes for a store in the same process, such as `BenchStore`. They have no `up` and no staleness markers. */
-export function scrapeSource(targets: readonly Target[], startMs: number): ScrapeSource {
-  const known = new WeakMap<Unit, Labels[]>();
-  const states = targets.map((target, index) => ({ target, index, series: [] as Labels[], endTick: 0 }));
-  let tick = tickOf(startMs);
-  const scrape = (state: (typeof states)[number] & ScrapedTarget): Scrape => {
-    const units = state.target.slots.map((slot) => slot(tick));
-    if (tick >= state.endTick) {
-      for (const unit of units.filter((one) => !known.has(one)))
-        known.set(
-          unit,
-          unit.series.map((series) => storedLabels(state.target, series)),
-        );
-      state.series = units.flatMap((unit) => known.get(unit) ?? []);
-      state.endTick = Math.min(...units.map(({ endTick }) => endTick));
-    }
-    const values = new Float64Array(state.series.length);
-    let at = 0;
-    for (const unit of units)
-      for (const series of unit.series) values[at++] = valueAt(series, tick - unit.firstTick);
-    return { target: state, timeMs: tick * intervalMs + state.target.offsetMs, values };
-  };
-  return {
-    get nowMs() {
-      return tick * intervalMs;
-    },
-    *round() {
-      for (const state of states) yield scrape(state);
-      tick++;
-    },
-  };
-}

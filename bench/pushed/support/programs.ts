@@ -7,9 +7,8 @@ import { Server } from '../../../test/harness/child.ts';
 import type { TestNode } from '../../../test/harness/node.ts';
 import { TestNodes } from '../../../test/harness/nodes.ts';
 import type { Figure } from '../../figure.ts';
-import { cpuMsOf } from '../../peers/loaded.ts';
 import { type Peer, prometheus, victoriaMetrics } from '../../peers/peer.ts';
-import { singleNode, usageOf } from '../../peers/process.ts';
+import { cpuMsOf, singleNode, usageOf } from '../../peers/process.ts';
 
 export type ProgramName = 'Prometheus' | 'VictoriaMetrics' | '1 node' | '3 nodes';
 

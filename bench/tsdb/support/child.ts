@@ -6,7 +6,6 @@
 import { fork } from 'node:child_process';
 import { on, once } from 'node:events';
 import { nodeFlags } from '../../../bin/launcher.mjs';
-import { usageOf } from '../../peers/process.ts';
 
 export function isChild(file: string): boolean {
   return process.argv[1] === file && process.send !== undefined;
@@ -15,7 +14,7 @@ export function isChild(file: string): boolean {
 export const childArguments: readonly string[] = process.argv.slice(2);
 
 /** The child's messages, until it exits. Throws if it fails. */
-export async function* fromChild<T>(file: string, words: readonly (string | number)[]): AsyncGenerator<T> {
+async function* fromChild<T>(file: string, words: readonly (string | number)[]): AsyncGenerator<T> {
   const child = fork(file, words.map(String), { execArgv: [...nodeFlags] });
   const exit = once(child, 'exit') as Promise<[number | null, string | null]>;
   try {
@@ -41,15 +40,4 @@ export async function answer(results: AsyncIterable<unknown>): Promise<void> {
     });
   }
   process.disconnect?.();
-}
-
-/** In the child: collects all garbage, and gives the memory back. */
-export function collectGarbage(): void {
-  for (let i = 0; i < 3; i++) globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-}
-
-/** In the child: resident bytes without garbage. */
-export function residentBytes(): number {
-  collectGarbage();
-  return usageOf(process.pid).residentBytes;
 }

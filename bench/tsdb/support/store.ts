@@ -13,7 +13,7 @@ import { Batches, type ScrapeBatch } from '../../workload/batches.ts';
 import type { Scrape, ScrapeSource } from '../../workload/data_set.ts';
 import { type Spent, stopwatch } from './stopwatch.ts';
 
-export const shardCount = 128;
+const shardCount = 128;
 const epoch = 1;
 const retentionMs = 30 * 86_400_000;
 /** Blocks are cut at multiples of two hours. */

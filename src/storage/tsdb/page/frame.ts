@@ -19,7 +19,7 @@ import {
 
 /**
  * The compressed body is kept if it is smaller than this part of the plain one. A page is opened at several hundred
- * million samples per second (bench tsdb/codec), so a twentieth is worth it.
+ * million samples per second, so a twentieth is worth it.
  */
 const worthwhileRatio = 0.95;
 
