@@ -45,8 +45,8 @@ const readDeadlineMs = 30_000;
 
 const emptyResponse: QueryResponse = { vector: [], warnings: [], incomplete: false, samplesRead: 0 };
 
-function responseOf({ samples, warnings, isUnsettled, stats }: VectorResult): QueryResponse {
-  const lacksPast = warnings.some((warning) => warning.startsWith('incomplete '));
+function responseOf({ samples, warnings, isUnsettled, isIncomplete, stats }: VectorResult): QueryResponse {
+  const lacksPast = isIncomplete === true;
   const { totalSamples: samplesRead, series: seriesRead } = stats?.samples ?? {};
   return { vector: samples, warnings, incomplete: isUnsettled, lacksPast, samplesRead, seriesRead };
 }

@@ -248,8 +248,8 @@ export class RuleGroup {
 
   /** For how long the group has failed to finish an evaluation within its interval. */
   get overdueMs(): number {
-    if (this.#busySinceMs === undefined) return 0;
-    return Math.max(0, this.#deps.clock.monotonicMs() - this.#busySinceMs - this.schedule.intervalMs);
+    const nowMs = this.#deps.clock.monotonicMs();
+    return Math.max(this.#large.overdueMs, nowMs - (this.#busySinceMs ?? nowMs) - this.schedule.intervalMs);
   }
 
   /** The slot to evaluate next; due at once when it is not in the future. */
@@ -335,7 +335,7 @@ export class RuleGroup {
     const { clock, metrics } = this.#deps;
     const { slotMs, signal, round } = step;
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
-    if (this.#large.isRunning(rule)) return this.#noteDeferred(rule);
+    if (this.#large.isRunning(rule)) return metrics?.deferred.inc({ rule_group: this.key });
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     const beganMs = clock.nowMs();
     const response = this.#query(index, rule, batched?.answer, step);
@@ -344,21 +344,17 @@ export class RuleGroup {
       () => 0,
     );
     const evaluate = (own: Step): Promise<void> => {
-      Object.assign(rule.status, { lastEvaluationMs: beganMs, isDeferred: false });
+      rule.status.lastEvaluationMs = beganMs;
       metrics?.evaluations.inc({ rule_group: this.key });
       const wasFailing = rule.status.health === 'err';
       return this.#apply({ index, rule, wasFailing, samples: [], durationMs: 0 }, response, startMs, own);
     };
-    if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax) return evaluate(step);
     // A small result ends the storm, so it need not wait for the rest to end.
-    const isDeferred = results > smallAlertsMax && this.#large.isResting(rule);
-    if (isDeferred) this.#noteDeferred(rule);
-    await this.#runLarge(rule, step, isDeferred ? async (own) => this.#renew(rule, own) : evaluate);
-  }
-
-  #noteDeferred(rule: Rule): void {
-    rule.status.isDeferred = true;
-    this.#deps.metrics?.deferred.inc({ rule_group: this.key });
+    const isResting = results > smallAlertsMax && this.#large.isResting(rule);
+    rule.status.isResting = isResting;
+    if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax) return evaluate(step);
+    if (isResting) metrics?.deferred.inc({ rule_group: this.key });
+    await this.#runLarge(rule, step, isResting ? async (own) => this.#renew(rule, own) : evaluate);
   }
 
   /** Gives the work a step of its own, which may outlast the group's. */
@@ -475,6 +471,7 @@ export class RuleGroup {
     (isHeld ? metrics?.held : metrics?.evaluationFailures)?.inc({ rule_group: this.key });
     if (rule instanceof AlertingRule) {
       if (!isHeld) rule.hold.effect = undefined;
+      if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
       if (isHeld || error instanceof AlertMemoryError) this.#renew(rule, step);
     }
     // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
@@ -552,7 +549,6 @@ export class RuleGroup {
 
   /** For a rule that was not evaluated: the receiver would consider its alerts resolved. The heartbeat must lapse instead. */
   #renew(rule: AlertingRule, step: Step): void {
-    if (rule.alertCount > smallAlertsMax) rule.forgetSentResolutions();
     if (!isHeartbeat(rule.labels)) this.#send(rule, step);
   }
 

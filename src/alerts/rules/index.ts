@@ -45,6 +45,7 @@ export {
   placementKey,
 } from './group_ids.ts';
 export { holdMaxMs } from './hold.ts';
+export { smallAlertsMax } from './large_rules.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export type { SkippedTargets } from './missing_inputs.ts';
 export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';

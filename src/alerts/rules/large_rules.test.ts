@@ -121,6 +121,13 @@ test('a rule whose alerts take longer than its interval rests and renews them, w
   assert.deepEqual([firingIn(storm.group), storm.status], [['0'], ''], 'a small result ends the rest');
 });
 
+test('a rule that has been busy with its alerts for a minute is reported', async () => {
+  const storm = new Storm();
+  storm.postMs = minute;
+  await storm.run(7);
+  assert.match(storm.status, /^rules_slow: Rule group "group"/);
+});
+
 test('a large rule that keeps up is evaluated at every interval', async () => {
   const storm = new Storm();
   storm.postMs = 2_000;

@@ -3,6 +3,7 @@
  * has passed. If its alerts take longer than the interval to evaluate, store and send, the rule rests.
  */
 import type { Clock } from '../../lib/base/index.ts';
+import type { AlertingRule } from './alerting_rule.ts';
 import type { Rule } from './rule.ts';
 
 /** Up to here a rule's alerts fit in one post, and cost less than a scrape of that many series. */
@@ -15,8 +16,8 @@ const restMaxMs = 5 * 60_000;
 export class LargeRules {
   readonly #clock: Clock;
   readonly #intervalMs: number;
-  readonly #running = new Map<Rule, AbortController>();
-  /** On the monotonic clock. */
+  /** The times of both are on the monotonic clock. */
+  readonly #running = new Map<Rule, { readonly startMs: number; readonly control: AbortController }>();
   readonly #restUntilMs = new Map<Rule, number>();
 
   constructor(clock: Clock, intervalMs: number) {
@@ -28,21 +29,32 @@ export class LargeRules {
     return this.#running.has(rule);
   }
 
+  /** For how long some rule has been running beyond the interval. */
+  get overdueMs(): number {
+    const dueMs = [...this.#running.values()].map(({ startMs }) => startMs + this.#intervalMs);
+    return Math.max(0, this.#clock.monotonicMs() - Math.min(...dueMs));
+  }
+
   isResting(rule: Rule): boolean {
     return this.#clock.monotonicMs() < (this.#restUntilMs.get(rule) ?? 0);
   }
 
   /** Never rejects: the work reports its own failures. */
-  async run(rule: Rule, signal: AbortSignal, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  async run(
+    rule: AlertingRule,
+    signal: AbortSignal,
+    work: (signal: AbortSignal) => Promise<unknown>,
+  ): Promise<void> {
     const [startMs, wasResting] = [this.#clock.monotonicMs(), this.isResting(rule)];
-    const running = new AbortController();
-    this.#running.set(rule, running);
-    await work(AbortSignal.any([signal, running.signal])).catch(() => undefined);
+    const control = new AbortController();
+    this.#running.set(rule, { startMs, control });
+    await work(AbortSignal.any([signal, control.signal])).catch(() => undefined);
     this.#running.delete(rule);
     const tookMs = this.#clock.monotonicMs() - startMs;
+    if (tookMs <= this.#intervalMs) return;
+    rule.forgetSentResolutions();
     // What a rule does during its rest, such as renewing its alerts, must not prolong it.
-    if (tookMs > this.#intervalMs && !wasResting)
-      this.#restUntilMs.set(rule, startMs + tookMs + Math.min(restFactor * tookMs, restMaxMs));
+    if (!wasResting) this.#restUntilMs.set(rule, startMs + tookMs + Math.min(restFactor * tookMs, restMaxMs));
   }
 
   /** Resolves with `work`, or half an interval after the group's evaluation began. */
@@ -55,6 +67,6 @@ export class LargeRules {
 
   /** For when the rules' alerts are replaced, or passed on. */
   abort(): void {
-    for (const running of this.#running.values()) running.abort();
+    for (const { control } of this.#running.values()) control.abort();
   }
 }

@@ -16,7 +16,7 @@ export function ruleProblems(groups: readonly RuleGroup[]): Problem[] {
   return [
     ...problemOf('rules_failing', groups.flatMap(failingRules)),
     ...problemOf('rules_lack_data', groups.flatMap(heldRules)),
-    ...problemOf('rules_slow', [...groups.flatMap(slowGroup), ...groups.flatMap(deferredRules)]),
+    ...problemOf('rules_slow', [...groups.flatMap(slowGroup), ...groups.flatMap(restingRules)]),
   ];
 }
 
@@ -63,10 +63,10 @@ function slowGroup(group: RuleGroup): Finding[] {
   return [[subject, overrun(group), 'recorded series have gaps, and alerts are late or may expire']];
 }
 
-function deferredRules(group: RuleGroup): Finding[] {
+function restingRules(group: RuleGroup): Finding[] {
   const detail =
     'it has too many alerts, and runs less often. Aggregate them, and move changing values such as $value from labels to annotations';
   return group.rules
-    .filter(({ status }) => status.isDeferred)
+    .filter(({ status }) => status.isResting)
     .map((rule) => [nameOf(rule, group), overrun(group), detail]);
 }

@@ -6,7 +6,7 @@
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import { assert, type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
-import type { Alert, AlertingRule, SharedGroupState } from '../rules/index.ts';
+import { type Alert, type AlertingRule, type SharedGroupState, smallAlertsMax } from '../rules/index.ts';
 import { inBatches } from './entry_queue.ts';
 import { putJson, readJson } from './replication.ts';
 import { digest, prefixOf, type RuleStateKeys } from './rule_state_keys.ts';
@@ -162,7 +162,7 @@ export class ReplicatedRuleState implements SharedGroupState {
       );
     }
     this.#hasWarned = true;
-    return this.#write(prefix, alerts.slice(0, savedAlertsMax));
+    return this.#write(prefix, alerts.filter(({ state }) => state !== 'inactive').slice(0, savedAlertsMax));
   }
 
   clear(): Promise<void> {
@@ -193,17 +193,14 @@ export class ReplicatedRuleState implements SharedGroupState {
     const nowMs = this.#deps.clock.nowMs();
     const saved = this.#saved.get(prefix) ?? new Map<string, string>();
     const wanted = new Map(alerts.map((alert) => [alert.labels.key(), signatureOf(alert, nowMs)]));
+    // A full space evicts from its largest holder, so a storm evicts its own entries and not those of other rules.
+    const holder = this.#keys?.consumer ?? (alerts.length > smallAlertsMax ? prefix : undefined);
     const updates: EntryUpdate[] = [];
     for (const alert of alerts) {
       const key = alert.labels.key();
       if (saved.get(key) === wanted.get(key)) continue;
       updates.push(
-        putJson(
-          'rule',
-          prefix + digest(key),
-          { ...toSaved(alert), holder: this.#keys?.consumer },
-          nowMs + entryLifetimeMs,
-        ),
+        putJson('rule', prefix + digest(key), { ...toSaved(alert), holder }, nowMs + entryLifetimeMs),
       );
       saved.set(key, '');
     }

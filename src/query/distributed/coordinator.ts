@@ -204,6 +204,7 @@ export class Coordinator {
       infos: result.infos,
       warnings: [...gapWarnings, ...(query.external?.warnings ?? []), ...result.warnings],
       isUnsettled: gaps.isUnsettled,
+      isIncomplete: gapWarnings.length > 0,
       stats: result.stats,
       ...(calls === undefined ? {} : { nodes: calls.list }),
       ...(profile === undefined

@@ -71,6 +71,8 @@ export interface VectorResult {
   readonly warnings: readonly string[];
   /** Recent data may be missing. */
   readonly isUnsettled: boolean;
+  /** Data of any age is missing. Absent in a batch. */
+  readonly isIncomplete?: boolean | undefined;
   readonly stats?: QueryStats;
 }
 

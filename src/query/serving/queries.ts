@@ -108,11 +108,11 @@ export class Queries {
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
-    const { value, warnings, isUnsettled, stats } = await this.run(
+    const { value, warnings, isUnsettled, isIncomplete, stats } = await this.run(
       { ...spec, gapsFromMs: spec.startMs },
       signal,
     );
-    return { samples: vectorOf(value), warnings, isUnsettled, stats };
+    return { samples: vectorOf(value), warnings, isUnsettled, isIncomplete, stats };
   }
 
   /** Like `vector`, for several queries that were small in their last run. */
@@ -157,26 +157,31 @@ export class Queries {
     const sources = scopedSources(this.externalSources, spec.scope);
     const external = sources && (await sources(() => this.plannedReads(spec)));
     const result = await this.#evaluate(spec, replicas, overlay?.(external) ?? external, signal);
-    const warnings = await this.#pastWarnings(spec, replicas, signal);
-    return warnings.length === 0 ? result : { ...result, warnings: [...result.warnings, ...warnings] };
+    return this.#withPastWarnings(result, spec, replicas, signal);
   }
 
   /** Rejects with IncompleteResultError if partial responses are not allowed. Live rule evaluations ignore gaps. */
-  async #pastWarnings(spec: QuerySpec, replicas: Replicas, signal: AbortSignal): Promise<string[]> {
+  async #withPastWarnings(
+    result: CoordinatedResult,
+    spec: QuerySpec,
+    replicas: Replicas,
+    signal: AbortSignal,
+  ): Promise<CoordinatedResult> {
     const mayMeetGaps =
       spec.round === undefined &&
       (replicas.knownGaps?.length ?? 0) > 0 &&
       selectorsOf(this.#engine.parse(spec.expr)).some(({ matchers }) =>
         replicas.knownGaps?.some((gap) => this.gaps.mayAffect(gap, matchers, replicas)),
       );
-    if (!mayMeetGaps && (replicas.unevenRetention?.length ?? 0) === 0) return [];
+    if (!mayMeetGaps && (replicas.unevenRetention?.length ?? 0) === 0) return result;
     const reads = await this.plannedReads(spec);
     const reader = { replicas, scope: spec.scope, budget: this.#engine.budgetFor(signal, spec.limits) };
     const met = mayMeetGaps ? await this.gaps.affecting(reads, reader) : [];
     const gaps = met.filter(({ toMs }) => toMs >= (spec.gapsFromMs ?? toMs));
     if (!spec.partialResponse && gaps.some((gap) => isLoss(gap) || spec.isReplay !== true))
       throw new IncompleteResultError(gaps.map(gapWarning));
-    return [...gaps.map(gapWarning), ...retentionWarnings(replicas, reads)];
+    const warnings = [...result.warnings, ...gaps.map(gapWarning), ...retentionWarnings(replicas, reads)];
+    return { ...result, warnings, ...(gaps.length > 0 && { isIncomplete: true }) };
   }
 
   /** The metric names that an expression selects. Undefined if it may select any, or is invalid. */

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { consumerOfEntry, type KeyedEntry } from '../../cluster/index.ts';
+import { silentLogger } from '../../lib/base/index.ts';
+import { Labels } from '../../lib/model/index.ts';
+import { type Alert, type AlertingRule, pendingAlert } from '../rules/index.ts';
+import { groupConfig, RuleWorld, ruleConfig } from '../rules/testing/world.ts';
+import { ReplicatedRuleState } from './rule_state.ts';
+import { RuleStateKeys } from './rule_state_keys.ts';
+
+const config = groupConfig([ruleConfig({ alert: 'Storm' }), ruleConfig({ alert: 'Small' })]);
+
+/** The group on a node that saves its alerts in `entries`. */
+async function started(entries: Map<string, KeyedEntry>) {
+  const world = new RuleWorld();
+  const shared = new ReplicatedRuleState(
+    () => 0,
+    () => new RuleStateKeys({ id: 'group', config }, () => []),
+    {
+      authority: () => ({ epochs: [1], hasQuorum: true, mayActAlone: false, hasOtherMembers: true }),
+      load: async () => [...entries.values()],
+      commit: async (updates) => {
+        for (const one of updates)
+          'put' in one ? entries.set(one.put.key, one.put) : entries.delete(one.remove);
+      },
+      clock: world.clock,
+      log: silentLogger,
+    },
+  );
+  const group = world.group(config, {}, { shared });
+  await group.takeOver();
+  const [storm, small] = group.alertingRules as [AlertingRule, AlertingRule];
+  return { shared, storm, small };
+}
+
+const alertOf = (id: number, state: Alert['state']): Alert => ({
+  ...pendingAlert(Labels.fromRecord({ id: `${id}` }), 1, 0),
+  state,
+});
+
+test('a move does not restart the hold of an alert', async () => {
+  const entries = new Map<string, KeyedEntry>();
+  const { shared, small } = await started(entries);
+  const alert = alertOf(0, 'firing');
+  small.replaceAlerts([alert]);
+  await shared.save(small);
+  alert.heldSinceMs = 1_000;
+  await shared.save(small);
+  assert.equal((await started(entries)).small.alerts[0]?.heldSinceMs, 1_000);
+});
+
+test('a storm saves its firing alerts before its resolved ones, and is evicted apart from other rules', async () => {
+  const entries = new Map<string, KeyedEntry>();
+  const { shared, storm, small } = await started(entries);
+  storm.replaceAlerts(
+    Array.from({ length: 21_001 }, (_, id) => alertOf(id, id < 20_000 ? 'inactive' : 'firing')),
+  );
+  small.replaceAlerts([alertOf(0, 'firing')]);
+  await Promise.all([shared.save(storm), shared.save(small)]);
+  assert.equal((await started(entries)).storm.alerts.filter(({ state }) => state === 'firing').length, 1_001);
+  assert.equal(new Set([...entries.values()].map((entry) => consumerOfEntry('rule', entry))).size, 2);
+});
