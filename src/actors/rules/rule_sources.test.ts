@@ -15,7 +15,7 @@ test('a rule that keeps its former selectors reads only those, and shares no res
   const read: unknown[] = [];
   const vector = async ({ scope = [], round }: QuerySpec) => {
     read.push([scopeText(scope), round !== undefined]);
-    return { samples: [], warnings: [], isUnsettled: false };
+    return { samples: [], warnings: [], isUnsettled: false, isIncomplete: true };
   };
   const sources = new RuleSources({
     ...{ clock, log, registry, queries: { vector }, limits: { timeoutMs: 1_000 } },
@@ -27,7 +27,10 @@ test('a rule that keeps its former selectors reads only those, and shares no res
   const narrowed = { exprs: ['sum(heat)'], reads: [parseSelector('{ns="shop"}')] };
   const { query } = sources.within({ reads: [parseSelector('{ns=~"s.+"}')], narrowed });
   for (const expr of ['sum(heat)', 'heat'])
-    await query(expr, 0, t.signal, { file: 'f', name: 'g' } as never, { group: {}, written: [] });
+    assert.partialDeepStrictEqual(
+      await query(expr, 0, t.signal, { file: 'f', name: 'g' } as never, { group: {}, written: [] }),
+      { incomplete: false, lacksPast: true },
+    );
   assert.deepEqual(read, [
     ['{ns="shop"}', false],
     ['{ns=~"s.+"}', true],

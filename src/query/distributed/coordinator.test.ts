@@ -324,7 +324,7 @@ test('a node that is down is named, and the current owner determines whether rec
     const response = await coordinate(cluster, 'sum(m)', { range: at });
     assert.equal(total(response), 2);
     assert.match(response.warnings[0] as string, /node c is down; its data for shard 2 is missing/);
-    assert.equal(response.isUnsettled, !isSettled);
+    assert.deepEqual([response.isUnsettled, response.isIncomplete], [!isSettled, true]);
   }
 });
 
