@@ -80,7 +80,7 @@ test('a body travels compressed, and the owner applies its limit', async (contex
 
 test('a peer requests neither an unknown target nor a name that leads to its own loopback', async (context) => {
   const { seen, fetch } = await setUp(context, 'target');
-  await assert.rejects(fetch('other.test:80'), /b has not discovered this target/);
+  await assert.rejects(fetch('other.test:80'), { code: 'not_found' });
   await assert.rejects(fetch('db.test:80'), /127.0.0.1 is local to b/);
   assert.equal(seen.requests, 0);
 });

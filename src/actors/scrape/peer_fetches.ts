@@ -128,7 +128,7 @@ export class PeerFetches {
     const pool = poolOf(name[0]);
     const target = pool && (await this.#find(pool, name));
     if (pool === undefined || target === undefined)
-      throw new CodedError('unavailable', `${view.self} has not discovered this target`);
+      throw new CodedError('not_found', `${view.self} has not discovered this target`);
     const { config, client } = pool;
     const ticket = pool.admission.enterForPeer();
     let isConnected = false;

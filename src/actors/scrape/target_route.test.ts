@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type HttpGet, ScrapeError, testConnection } from '../../collect/scrape/index.ts';
-import { delay, seededRandom } from '../../lib/base/index.ts';
+import { CodedError, delay, seededRandom } from '../../lib/base/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
 import { RouteHints } from './route_hints.ts';
 import { type RouteDeps, TargetRoute } from './target_route.ts';
@@ -17,6 +17,7 @@ type Behavior =
   | 'refused'
   | 'handshake'
   | 'crashed'
+  | 'undiscovered'
   | '401'
   | '403'
   | '407'
@@ -35,6 +36,7 @@ function routeOf(at: Behaviors, deps: Partial<RouteDeps> = {}) {
       if (ms > timeoutMs) throw new ScrapeError('timeout', 'context deadline exceeded');
     };
     if (behavior === 'refused') throw new ScrapeError('request', 'refused');
+    if (behavior === 'undiscovered') throw new CodedError('not_found', '');
     if (behavior === 'crashed') await wait(Infinity).catch(() => Promise.reject(new Error('no response')));
     if (behavior === 'dropped' || (behavior === 'cut' && isConnectionTest)) await wait(Infinity);
     if (behavior === 'handshake') await wait(3_000);
@@ -200,6 +202,14 @@ test('a target that denies its owner is not down when its fetcher stops, or beco
   assert.deepEqual([await scrape(3), scrape.route.pinned], [['skipped', 'a skipped', 'c up'], 'c']);
   const own = routeOf({ a: 5, b: '403' }, { pinned: 'a' });
   assert.deepEqual([await own(), own.route.pinned], [['a up'], 'a']);
+});
+
+test('no scrape is skipped when the fetching peer has reloaded before the owner', async () => {
+  const at: Behaviors = { a: 5, b: 5 };
+  const scrape = routeOf(at, { pinned: 'b' });
+  assert.deepEqual(await scrape(), ['b up']);
+  at['b'] = 'undiscovered';
+  assert.deepEqual(await scrape(), ['a up']);
 });
 
 test('the error is that of the node with a route, or says that this node is down', async () => {

@@ -11,7 +11,7 @@ import {
   ScrapeError,
   testConnection,
 } from '../../collect/scrape/index.ts';
-import { type Clock, errorText } from '../../lib/base/index.ts';
+import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import { type Attempt, type Connecting, type Fetcher, raceToConnect, type Winner } from './connect_race.ts';
 import type { RouteHints } from './route_hints.ts';
@@ -72,6 +72,9 @@ const isDenial = (error: unknown): boolean => hasStatus(error, 403, 407);
 /** A gateway error can come from the proxy or sidecar of one node. */
 const mayDependOnNode = (error: unknown): boolean =>
   isUnanswered(error) || isDenial(error) || hasStatus(error, 502, 503, 504);
+/** Nodes reload and discover at different times. */
+const isUnknownAtPeer = (error: unknown): boolean =>
+  error instanceof CodedError && error.code === 'not_found';
 
 const timeoutOf = ({ url }: HttpGet): ScrapeError =>
   new ScrapeError('timeout', `Get ${quoteGo(url)}: context deadline exceeded`);
@@ -165,7 +168,7 @@ export class TargetRoute {
       return { node, result: await this.#deps.fetchAt(node, { ...get, onConnect }) };
     } catch (error) {
       // A peer that does not report back may have sent the request.
-      if (isConnected || !isUnanswered(error)) return { node, error };
+      if (isConnected || !(isUnanswered(error) || isUnknownAtPeer(error))) return { node, error };
       this.#noteFailure(node, error, false);
       return undefined;
     }
