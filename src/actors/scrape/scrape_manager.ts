@@ -130,10 +130,6 @@ export class ScrapeManager {
   /** The former owners of the shards that this node has taken over, until their targets have arrived. */
   readonly #formerOwners = new Map<number, string>();
   #sync: TargetsSync | undefined;
-  /**
-   * The number of running actors per pool. A replaced pool keeps its client until its last actor has stopped.
-   */
-  readonly #users = new Map<ScrapePool, number>();
   /** Logs of failed scrapes, by path. */
   #logs: ReadonlyMap<string, FailureLog> = new Map();
   readonly #drain = new ScrapeDrain();
@@ -451,7 +447,7 @@ export class ScrapeManager {
       offsetMs,
       hasMoved: false,
     };
-    this.#users.set(pool, (this.#users.get(pool) ?? 0) + 1);
+    pool.actors++;
     return running;
   }
 
@@ -523,11 +519,8 @@ export class ScrapeManager {
   #stopped(job: Job, key: TargetKey, running: RunningTarget): void {
     this.#moved.delete(running);
     if (running.loop === undefined) job.assigned.unscraped--;
-    const { pool } = running;
-    const users = (this.#users.get(pool) ?? 1) - 1;
-    if (users > 0) this.#users.set(pool, users);
-    else this.#users.delete(pool);
-    this.#closeIfUnused(pool);
+    running.pool.actors--;
+    this.#closeIfUnused(running.pool);
     if (job.running.get(key) !== running || this.#drain.isDraining) return;
     // It failed too often. The next change of the job or the table starts it again.
     job.running.delete(key);
@@ -536,7 +529,7 @@ export class ScrapeManager {
 
   #closeIfUnused(pool: ScrapePool): void {
     const isCurrent = this.#jobs.get(pool.config.jobName)?.assigned.pool === pool;
-    if (!isCurrent && !this.#users.has(pool)) this.#closeClient(pool);
+    if (!isCurrent && pool.actors === 0) this.#closeClient(pool);
   }
 
   #kill({ actor, target }: RunningTarget): void {

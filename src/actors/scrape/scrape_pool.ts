@@ -18,6 +18,8 @@ export class ScrapePool {
   readonly metricRelabeler: Relabeler;
   /** Opened anew with every configuration. */
   failureLog: FailureLog | undefined;
+  /** A replaced pool keeps its client until the last of them has stopped. */
+  actors = 0;
   readonly #relabeler: Relabeler;
 
   constructor(config: ScrapeConfig, client: HttpClient, admission: JobAdmission) {

@@ -8,16 +8,13 @@ export interface MetadataSize {
   readonly bytes: number;
 }
 
-interface PoolMetrics {
+export interface ScrapeMetrics {
   readonly poolTargets: Gauge<'scrape_job'>;
   readonly poolTargetLimit: Gauge<'scrape_job'>;
   readonly pools: Counter;
   readonly poolsFailed: Counter;
   readonly poolReloads: Counter;
   readonly poolReloadsFailed: Counter;
-}
-
-export interface ScrapeMetrics extends PoolMetrics {
   readonly intervalLength: RecentSummary;
   readonly exceededBodySize: Counter;
   readonly exceededSampleLimit: Counter;
@@ -31,40 +28,6 @@ export interface ScrapeMetrics extends PoolMetrics {
   readonly samples: Counter;
   readonly bodyBytes: Counter;
   readonly duration: Histogram;
-}
-
-function createPoolMetrics(registry: Registry): PoolMetrics {
-  const registers = [registry];
-  const counter = (name: string, help: string): Counter => new Counter({ name, help, registers });
-  return {
-    poolTargets: new Gauge({
-      name: 'prometheus_target_scrape_pool_targets',
-      help: 'Current number of targets in this scrape pool.',
-      labelNames: ['scrape_job'],
-      registers,
-    }),
-    poolTargetLimit: new Gauge({
-      name: 'prometheus_target_scrape_pool_target_limit',
-      help: 'Maximum number of targets allowed in this scrape pool.',
-      labelNames: ['scrape_job'],
-      // The same in every worker.
-      aggregator: 'max',
-      registers,
-    }),
-    pools: counter('prometheus_target_scrape_pools_total', 'Total number of scrape pool creation attempts.'),
-    poolsFailed: counter(
-      'prometheus_target_scrape_pools_failed_total',
-      'Total number of scrape pool creations that failed.',
-    ),
-    poolReloads: counter(
-      'prometheus_target_scrape_pool_reloads_total',
-      'Total number of scrape pool reloads.',
-    ),
-    poolReloadsFailed: counter(
-      'prometheus_target_scrape_pool_reloads_failed_total',
-      'Total number of failed scrape pool reloads.',
-    ),
-  };
 }
 
 /** Gauges that ask for the sizes, one of each job, when they are shown. */
@@ -103,7 +66,33 @@ export function createScrapeMetrics(registry: Registry): ScrapeMetrics {
       quantiles: [0.01, 0.05, 0.5, 0.9, 0.99],
       labelName: 'interval',
     }),
-    ...createPoolMetrics(registry),
+    poolTargets: new Gauge({
+      name: 'prometheus_target_scrape_pool_targets',
+      help: 'Current number of targets in this scrape pool.',
+      labelNames: ['scrape_job'],
+      registers,
+    }),
+    poolTargetLimit: new Gauge({
+      name: 'prometheus_target_scrape_pool_target_limit',
+      help: 'Maximum number of targets allowed in this scrape pool.',
+      labelNames: ['scrape_job'],
+      // The same in every worker.
+      aggregator: 'max',
+      registers,
+    }),
+    pools: counter('prometheus_target_scrape_pools_total', 'Total number of scrape pool creation attempts.'),
+    poolsFailed: counter(
+      'prometheus_target_scrape_pools_failed_total',
+      'Total number of scrape pool creations that failed.',
+    ),
+    poolReloads: counter(
+      'prometheus_target_scrape_pool_reloads_total',
+      'Total number of scrape pool reloads.',
+    ),
+    poolReloadsFailed: counter(
+      'prometheus_target_scrape_pool_reloads_failed_total',
+      'Total number of failed scrape pool reloads.',
+    ),
     exceededBodySize: counter(
       'prometheus_target_scrapes_exceeded_body_size_limit_total',
       'Total number of scrapes that hit the body size limit',

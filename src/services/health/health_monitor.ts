@@ -10,7 +10,7 @@ import {
   type Wait,
   type WaitKind,
 } from '../../cluster/index.ts';
-import { type Clock, type Random, repeat, type Timer, WaitGauge } from '../../lib/base/index.ts';
+import { type Clock, type Random, repeat, type Timer, WaitGauge, within } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import { requestKinds } from '../../lib/rpc/index.ts';
 import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
@@ -128,10 +128,7 @@ export class HealthMonitor {
         takesTurn: index === 0 && (isEager || round % 2 === 0),
       }),
     );
-    const { promise: late, resolve } = Promise.withResolvers<void>();
-    const timer = clock.after(readingsMs, resolve);
-    await Promise.race([Promise.all(readings), late]);
-    timer.cancel();
+    await within(clock, readingsMs, Promise.all(readings));
   }
 
   #paths(): Path[] {
