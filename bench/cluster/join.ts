@@ -134,8 +134,18 @@ export default async function* join(): AsyncGenerator<Figure> {
       joinSeconds = settled.window * windowSeconds;
       break;
     }
-    yield { figure: `the fall in the worst ${windowSeconds} s`, value: 100 - lowest, unit, max: limits.fallPercent };
-    yield { figure: 'until the last shard has moved', value: joinSeconds, unit: 's', max: limits.joinSeconds };
+    yield {
+      figure: `the fall in the worst ${windowSeconds} s`,
+      value: 100 - lowest,
+      unit,
+      max: limits.fallPercent,
+    };
+    yield {
+      figure: 'until the last shard has moved',
+      value: joinSeconds,
+      unit: 's',
+      max: limits.joinSeconds,
+    };
     stop.abort();
     await writing;
     await assertStored(first, accepted.samples);

@@ -120,8 +120,9 @@ export class ReliefSchedule {
       (this.#watched.get(id)?.latest.urgency ?? 0) >= fullness.critical;
     if (!involved.every(isSteady)) return { donors: crowded.filter(isCritical), receivers };
     this.#isMoving = table.shards.some(({ replicas, inSync }) => replicas.some((id) => !inSync.includes(id)));
-    const isCalm = !this.#isMoving && !inputs.isShortOfCpu;
-    if (isCalm && (this.#due.has('all') || this.#due.has('join'))) {
+    // New nodes are the remedy for a shortage of CPU, so they get their share during one.
+    const isAffordable = !inputs.isShortOfCpu || this.#due.has('join');
+    if (!this.#isMoving && isAffordable && (this.#due.has('all') || this.#due.has('join'))) {
       this.#offered = receivers === undefined ? 'all' : 'join';
       return { donors: [...hosts], receivers };
     }

@@ -349,8 +349,8 @@ test('memory that is over half full moves data only after a day, or if it is nea
 
 test('the busiest of twelve owners has at most a third of the targets or rule groups of the busiest of three', () => {
   for (const [items, field, each] of [
-    [600, 'series', 100],
-    [50, 'rulesPerMinute', 80],
+    [600, 'series', 1_000],
+    [50, 'rulesPerMinute', 800],
   ] as const) {
     const random = seededRandom(1);
     const counts = Map.groupBy(Array(items).keys(), () => random.below(32));
@@ -368,23 +368,46 @@ test('the busiest of twelve owners has at most a third of the targets or rule gr
   }
 });
 
-test('a cluster that is short of CPU keeps its owners until that is over', () => {
-  const world = new World(machines(6), skewed(1));
-  const { table } = world;
-  world.keeper.isShortOfCpu = true;
-  world.run();
-  assert.equal(world.table, table);
-  world.keeper.isShortOfCpu = false;
-  assert.notDeepEqual(world.run(minuteTicks), []);
+test('in a lightly loaded cluster, each node owns within a fifth of the mean number of shards', () => {
+  // The Compose demo: ten targets, and three rule groups that are evaluated every 5 s.
+  const demo = [
+    ...[900, 900, 900, 900, 900, 2_500, 300, 30, 20, 10].map((series) => ({ series, bytes: 1_000 * series })),
+    ...[19, 15, 5].map((rules) => ({ series: rules, bytes: 1_000, rulesPerMinute: 12 * rules })),
+  ];
+  for (const shards of [32, 128]) {
+    for (let seed = 1; seed <= 5; seed++) {
+      const random = seededRandom(seed);
+      const sizes = equal(shards, 0);
+      for (const size of demo) sizes[random.below(shards)] = size;
+      const world = new World(machines(3), sizes);
+      for (const nodes of [3, 5]) {
+        world.nodes = machines(nodes);
+        world.run(2 * minuteTicks);
+        const owned = world.nodes.map(
+          ({ id }) => world.table.shards.filter(({ owner }) => owner === id).length,
+        );
+        const mean = shards / nodes;
+        assert.ok(
+          owned.every((count) => Math.abs(count - mean) <= mean / 5),
+          `seed ${seed}: ${owned.join('/')}`,
+        );
+      }
+    }
+  }
 });
 
-test('short of CPU, a node whose shards turn out to be light gets no others', () => {
-  const shards = Array.from({ length: 32 }, (_, i) => ({ series: i % 3 === 0 ? 20_000 : 2_000, bytes: 1 }));
-  const world = new World(machines(12), shards);
-  const { table } = world;
-  world.keeper.isShortOfCpu = true;
+test('nodes that join a cluster that is short of CPU get their share, also one after another', () => {
+  const world = new World(machines(3), equal(32, 6_000));
   world.run();
-  assert.equal(world.table.version, table.version);
+  world.keeper.isShortOfCpu = true;
+  for (const nodes of [4, 5, 6]) {
+    world.nodes = machines(nodes);
+    world.run(minuteTicks);
+  }
+  for (const { id } of world.nodes) {
+    const owned = world.table.shards.filter(({ owner }) => owner === id).length;
+    assert.ok(owned === 5 || owned === 6, `${id} owns ${owned} of 32 shards`);
+  }
 });
 
 test('a node has about four partners, whether the cluster started large or grew', () => {

@@ -3,7 +3,7 @@
  * first table once all voters are up or enough time has passed. Counts ticks.
  */
 import type { Steps } from '../../lib/base/index.ts';
-import { emptyTable, hasFormerReplica, newReplicas, type ShardTable } from '../ring/shard_table.ts';
+import { emptyTable, newReplicas, type ShardTable } from '../ring/shard_table.ts';
 import { type SizeReports, sizesOf } from '../ring/size_reports.ts';
 import { hasTemporaryOwner, type RingMember, rebased, type Standing, tableSteps } from '../ring/table.ts';
 import type { ControlCommand } from './commands.ts';
@@ -69,7 +69,7 @@ const unexplained: Absences = {
 };
 
 export class TableKeeper {
-  /** Work that moves between starved nodes only adds to their load. */
+  /** Copying replicas between starved nodes only adds to their load. */
   isShortOfCpu = false;
   readonly #options: KeeperOptions;
   readonly #absences: Absences;
@@ -252,13 +252,7 @@ export class TableKeeper {
       const former = this.#absences.formerOf(shard, replica);
       return former === undefined || this.#lacksState(former) ? undefined : former;
     };
-    const table = yield* tableSteps(previous, members, this.#copies, {
-      sizes,
-      ...relief,
-      formerOf,
-      // Nodes that are added to a starved cluster must take their share of the work.
-      keepsOwners: isShortOfCpu && !previous.shards.some(hasFormerReplica),
-    });
+    const table = yield* tableSteps(previous, members, this.#copies, { sizes, ...relief, formerOf });
     if (relief.donors.length > 0 && newReplicas(previous, table).length === 0) this.#schedule.balanced();
     return table;
   }

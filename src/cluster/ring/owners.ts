@@ -1,6 +1,10 @@
-/** Chooses each shard's owner among its replicas. An owner stays while it can, unless it has far more than its share of the work. */
+/**
+ * Chooses each shard's owner among its replicas. An owner stays while it can, unless it has far more than its share of the work.
+ * The choice depends on sizes and capacities, never on measured CPU time, so a change of owners cannot cause the next.
+ */
 import type { Steps } from '../../lib/base/index.ts';
 import { type Effort, shardEffort } from './effort.ts';
+import { sumOf } from './size_reports.ts';
 import type { Sizes } from './sizes.ts';
 
 /** A shard's possible owners; never empty. */
@@ -9,50 +13,59 @@ export interface OwnerChoice {
   readonly candidates: readonly string[];
 }
 
-/** All shards together count as this many series more, so that idle shards are spread by their number. */
-const paddingSeries = 10_000;
-/**
- * A member outside these multiples of its share gives or takes shards. It takes none while it has `shardsMax` times the
- * mean number, which tells a member with light shards from one that has just returned.
- */
-const loadRanges = {
-  usual: { min: 0.8, max: 1.1, shardsMax: Infinity },
-  kept: { min: 0.5, max: Infinity, shardsMax: 1 / 3 },
-};
+/** The work of this many series takes a few percent of one core, so it does not matter which members do it. */
+const negligibleWork = 50_000;
+/** A member's load is its work as a multiple of its share. Between these loads it keeps its shards, so that noise moves none. */
+const tolerated = { min: 0.8, max: 1.1 } as const;
 /** Owners change only if all members involved end up below this multiple of the donor's load. */
 const worthwhile = 0.92;
+/** A receiver must stay below this multiple of the donor's present load, or the two could swap a shard forever. */
+const belowDonor = 0.99;
+/** A load of 1, allowing for rounding. */
+const fullShare = 0.999;
 
-/** `shard` goes to `to`, from the receiver of the link before. */
-interface Link {
+/** A step of a chain: `shard` goes to `to`, from the receiver of the step before. */
+interface Transfer {
   readonly shard: number;
   readonly to: string;
-  readonly before: Link | undefined;
+  readonly before: Transfer | undefined;
 }
 
 export function* chooseOwners(
   choices: readonly OwnerChoice[],
   members: readonly string[],
   sizes: Sizes,
-  keepsOwners: boolean,
   effort: Effort,
 ): Steps<readonly string[]> {
   const owners = new Owners(choices, members, sizes, effort);
-  yield* owners.assign();
-  yield* owners.balance(keepsOwners ? loadRanges.kept : loadRanges.usual);
+  yield* owners.assignUnowned();
+  yield* owners.balance();
   return owners.owners;
+}
+
+/**
+ * The work that each shard counts for. The cluster's first `negligibleWork` counts as spread evenly, so a lightly loaded
+ * cluster balances the number of shards, and work takes over gradually as it grows.
+ */
+function countedWork(shards: number, sizes: Sizes): number[] {
+  const works = Array.from({ length: shards }, (_, shard) => sizes.shard(shard).work);
+  const total = sumOf(works, (work) => work);
+  const decidingShare = total > negligibleWork ? 1 - negligibleWork / total : 0;
+  return works.map((work) => Math.ceil(work * decidingShare + negligibleWork / shards));
 }
 
 /** An owner needs both cores and memory, so a member's share follows the one of which it has less. */
 function sharesOf(members: readonly string[], sizes: Sizes, work: number): ReadonlyMap<string, number> {
   const nodes = members.map((id) => sizes.node(id));
-  const cores = nodes.reduce((sum, node) => sum + node.cores, 0);
-  const memory = nodes.reduce((sum, node) => sum + node.capacity.memory, 0);
+  const cores = sumOf(nodes, (node) => node.cores);
+  const memory = sumOf(nodes, (node) => node.capacity.memory);
   const weights = nodes.map((node) => Math.min(node.cores / cores, node.capacity.memory / memory));
-  const total = weights.reduce((sum, weight) => sum + weight, 0);
+  const total = sumOf(weights, (weight) => weight);
   return new Map(members.map((id, i) => [id, (work * (weights[i] as number)) / total]));
 }
 
 class Owners {
+  /** By shard; empty while it has none. */
   readonly owners: string[];
   readonly #choices: readonly OwnerChoice[];
   readonly #members: readonly string[];
@@ -65,14 +78,9 @@ class Owners {
     this.#effort = effort;
     this.#choices = choices;
     this.#members = members;
-    this.#works = choices.map((_, shard) =>
-      Math.ceil(sizes.shard(shard).work + paddingSeries / choices.length),
-    );
-    this.#shares = sharesOf(
-      members,
-      sizes,
-      this.#works.reduce((sum, work) => sum + work, 0),
-    );
+    this.#works = countedWork(choices.length, sizes);
+    const total = sumOf(this.#works, (work) => work);
+    this.#shares = sharesOf(members, sizes, total);
     this.owners = choices.map(() => '');
     for (const [shard, { previous, candidates }] of choices.entries())
       if (candidates.includes(previous)) this.#give(shard, previous);
@@ -86,9 +94,13 @@ class Owners {
     return (this.#choices[shard] as OwnerChoice).candidates;
   }
 
-  /** The member's work as a multiple of its share. A member that is leaving or stopping has next to no share. */
+  /** A member that is leaving or stopping has next to no share. */
   #load(member: string, moreWork = 0): number {
     return ((this.#owned.get(member)?.work ?? 0) + moreWork) / (this.#shares.get(member) ?? 1);
+  }
+
+  #hasFullShare(member: string): boolean {
+    return this.#load(member) > fullShare;
   }
 
   #give(shard: number, to: string): void {
@@ -105,119 +117,130 @@ class Owners {
    * Of two members that share shards, one owns all of them, up to its share. Writes are then replicated to half as
    * many nodes, in larger batches.
    */
-  *assign(): Steps<void> {
-    const open = [...this.owners.keys()].filter((shard) => this.owners[shard] === '');
-    /** The work without an owner that each member could still get. */
-    const prospects = new Map<string, number>();
-    const count = (shard: number, sign: number): void => {
-      for (const id of this.#candidates(shard))
-        prospects.set(id, (prospects.get(id) ?? 0) + sign * this.#work(shard));
+  *assignUnowned(): Steps<void> {
+    const unowned = [...this.owners.keys()].filter((shard) => this.owners[shard] === '');
+    /** The unowned work that each member could still get. */
+    const available = new Map<string, number>();
+    const addAvailable = (shard: number, work: number): void => {
+      for (const id of this.#candidates(shard)) available.set(id, (available.get(id) ?? 0) + work);
     };
-    const hasShare = (member: string): boolean => this.#load(member) > 0.999;
-    const weight = (member: string): number =>
-      hasShare(member) ? this.#load(member) : -1 / this.#load(member, prospects.get(member));
-    for (const shard of open) count(shard, 1);
-    for (const shards of Map.groupBy(open, (shard) =>
-      this.#candidates(shard).toSorted().join(' '),
-    ).values()) {
-      let owner = '';
+    for (const shard of unowned) addAvailable(shard, this.#work(shard));
+    const byCandidates = Map.groupBy(unowned, (shard) => this.#candidates(shard).toSorted().join(' '));
+    for (const shards of byCandidates.values()) {
+      let owner: string | undefined;
       for (const shard of shards) {
-        if (owner === '' || hasShare(owner))
-          owner = this.#candidates(shard).reduce((a, b) => (weight(b) < weight(a) ? b : a));
+        if (owner === undefined || this.#hasFullShare(owner)) owner = this.#neediest(shard, available);
         this.#give(shard, owner);
-        count(shard, -1);
+        addAvailable(shard, -this.#work(shard));
         yield* this.#effort.pause(shardEffort + this.#candidates(shard).length);
       }
     }
   }
 
+  /** Of the candidates below their share, the one with the fewest other ways to reach it. Without any, the least loaded. */
+  #neediest(shard: number, available: ReadonlyMap<string, number>): string {
+    const candidates = this.#candidates(shard);
+    const lacking = candidates.filter((id) => !this.#hasFullShare(id));
+    if (lacking.length === 0) return leastBy(candidates, (id) => this.#load(id));
+    return leastBy(lacking, (id) => this.#load(id, available.get(id)));
+  }
+
   /** Each change lowers a load and raises none as high, so the loop ends. */
-  *balance(loadRange: typeof loadRanges.usual): Steps<void> {
-    const shardsMax = (loadRange.shardsMax * this.owners.length) / this.#members.length;
-    const lacksWork = (member: string): boolean =>
-      this.#load(member) < loadRange.min && (this.#owned.get(member)?.shards.size ?? 0) < shardsMax;
+  *balance(): Steps<void> {
     for (let hasChanged = true; hasChanged; ) {
       hasChanged = false;
       const busiestFirst = this.#members.toSorted((a, b) => this.#load(b) - this.#load(a));
       // Underloaded members take shards first, which settles most of a large imbalance far more cheaply than chains do.
       for (const member of busiestFirst)
-        if (lacksWork(member) && (yield* this.#supply(member))) hasChanged = true;
+        if (this.#load(member) < tolerated.min && (yield* this.#takeShards(member))) hasChanged = true;
       for (const member of busiestFirst)
-        if (this.#load(member) > loadRange.max && (yield* this.#relieve(member))) hasChanged = true;
+        if (this.#load(member) > tolerated.max && (yield* this.#shedShards(member))) hasChanged = true;
     }
   }
 
-  *#relieve(member: string): Steps<boolean> {
-    const goal = this.#load(member) * worthwhile;
-    const formers: [shard: number, owner: string][] = [];
-    while (this.#load(member) > 1) {
-      const last = this.#chain(member, Math.min(goal, this.#load(member) * 0.99));
+  /**
+   * A member that has joined or restarted takes shards from its busiest partners, even if none of them is overloaded.
+   * Returns whether it has taken any.
+   */
+  *#takeShards(member: string): Steps<boolean> {
+    yield* this.#effort.pause(this.owners.length);
+    const loadBefore = this.#load(member);
+    const eligible = [...this.owners.keys()].filter((shard) => this.#candidates(shard).includes(member));
+    const byOwner = Map.groupBy(eligible.reverse(), (shard) => this.owners[shard] as string);
+    while (this.#load(member) < 1 && byOwner.size > 0) {
+      const busiest = leastBy([...byOwner.keys()].reverse(), (id) => -this.#load(id));
+      const shard = byOwner.get(busiest)?.pop();
+      if (shard === undefined) byOwner.delete(busiest);
+      else if (this.#load(member, this.#work(shard)) <= this.#load(busiest) * worthwhile)
+        this.#give(shard, member);
+    }
+    return this.#load(member) > loadBefore;
+  }
+
+  /** Passes shards on until `donor` is down to its share. Returns false, and undoes that, if too little was gained. */
+  *#shedShards(donor: string): Steps<boolean> {
+    const goal = this.#load(donor) * worthwhile;
+    const undo: [shard: number, owner: string][] = [];
+    while (this.#load(donor) > 1) {
+      const last = this.#shortestChain(donor, Math.min(goal, this.#load(donor) * belowDonor));
       yield* this.#effort.pause();
       if (last === undefined) break;
-      for (let link: Link | undefined = last; link !== undefined; link = link.before) {
-        formers.push([link.shard, this.owners[link.shard] as string]);
-        this.#give(link.shard, link.to);
+      for (let step: Transfer | undefined = last; step !== undefined; step = step.before) {
+        undo.push([step.shard, this.owners[step.shard] as string]);
+        this.#give(step.shard, step.to);
       }
     }
-    if (this.#load(member) <= goal) return true;
-    for (const [shard, owner] of formers.reverse()) this.#give(shard, owner);
+    if (this.#load(donor) <= goal) return true;
+    for (const [shard, owner] of undo.reverse()) this.#give(shard, owner);
     return false;
   }
 
   /**
-   * The shortest way for `donor` to lose work that raises no load above `loadMax`. A member without room passes another
-   * shard on, as in the augmenting paths of bipartite matching. The last may pass a smaller shard back to the donor.
+   * The last step of the shortest way for `donor` to lose work that raises no load above `loadMax`. A member without room
+   * passes another shard on, as in the augmenting paths of bipartite matching. The search is breadth-first.
    */
-  #chain(donor: string, loadMax: number): Link | undefined {
-    const reached = new Map<string, Link | undefined>([[donor, undefined]]);
-    const passed = new Set<string>();
+  #shortestChain(donor: string, loadMax: number): Transfer | undefined {
+    /** By member, the step that brings it the least work. The loop also visits the members that it adds. */
+    const reached = new Map<string, Transfer | undefined>([[donor, undefined]]);
+    const visited = new Set<string>();
     for (const [from, before] of reached) {
-      if (from !== donor) passed.add(from);
-      let best: Link | undefined;
-      let bestLoad = loadMax;
-      for (const link of this.#linksFrom(from, before, loadMax)) {
-        const { shard, to } = link;
-        if (passed.has(to)) continue;
-        const load = this.#load(to, this.#work(shard) - (to === donor ? this.#work(firstOf(link).shard) : 0));
-        if (load <= bestLoad) {
-          best = link;
-          bestLoad = load;
-        }
-        const known = reached.get(to);
-        if (to !== donor && (known === undefined || this.#work(shard) < this.#work(known.shard)))
-          reached.set(to, link);
+      // The donor stays open as a receiver: a chain may end by passing it a smaller shard than it gave.
+      if (from !== donor) visited.add(from);
+      const steps = this.#transfersFrom(from, before, loadMax).filter(({ to }) => !visited.has(to));
+      const loadAfter = (step: Transfer): number => {
+        const givenAway = step.to === donor ? this.#work(firstOf(step).shard) : 0;
+        return this.#load(step.to, this.#work(step.shard) - givenAway);
+      };
+      const endings = steps.filter((step) => loadAfter(step) <= loadMax);
+      if (endings.length > 0) return leastBy(endings.reverse(), loadAfter);
+      for (const step of steps) {
+        const known = reached.get(step.to);
+        const isLighter = known === undefined || this.#work(step.shard) < this.#work(known.shard);
+        if (isLighter && step.to !== donor) reached.set(step.to, step);
       }
-      if (best !== undefined) return best;
     }
     return undefined;
   }
 
-  #linksFrom(from: string, before: Link | undefined, loadMax: number): Link[] {
-    const links: Link[] = [];
+  /** The ways in which `from` can make room for the shard that `before` brings it. */
+  #transfersFrom(from: string, before: Transfer | undefined, loadMax: number): Transfer[] {
+    const steps: Transfer[] = [];
+    const received = before === undefined ? 0 : this.#work(before.shard);
     for (const shard of this.#owned.get(from)?.shards ?? []) {
-      const gained = (before === undefined ? 0 : this.#work(before.shard)) - this.#work(shard);
-      if (gained > 0 && this.#load(from, gained) > loadMax) continue;
-      for (const to of this.#candidates(shard)) if (to !== from) links.push({ shard, to, before });
+      const gained = received - this.#work(shard);
+      const staysOverloaded = gained > 0 && this.#load(from, gained) > loadMax;
+      if (staysOverloaded) continue;
+      for (const to of this.#candidates(shard)) if (to !== from) steps.push({ shard, to, before });
     }
-    this.#effort.spend(links.length);
-    return links;
-  }
-
-  /** A member that has joined or restarted takes shards from its busiest partners, even if none of them is overloaded. */
-  *#supply(member: string): Steps<boolean> {
-    yield* this.#effort.pause(this.owners.length);
-    const before = this.#load(member);
-    const shards = [...this.owners.keys()].filter((shard) => this.#candidates(shard).includes(member));
-    const byOwner = Map.groupBy(shards.reverse(), (shard) => this.owners[shard] as string);
-    while (this.#load(member) < 1 && byOwner.size > 0) {
-      const owner = [...byOwner.keys()].reduce((a, b) => (this.#load(b) >= this.#load(a) ? b : a));
-      const shard = byOwner.get(owner)?.pop();
-      if (shard === undefined) byOwner.delete(owner);
-      else if (this.#load(member, this.#work(shard)) <= this.#load(owner) * worthwhile)
-        this.#give(shard, member);
-    }
-    return this.#load(member) > before;
+    this.#effort.spend(steps.length);
+    return steps;
   }
 }
 
-const firstOf = (link: Link): Link => (link.before === undefined ? link : firstOf(link.before));
+const firstOf = (step: Transfer): Transfer => (step.before === undefined ? step : firstOf(step.before));
+
+/** The first of the items with the lowest value. There must be an item. */
+function leastBy<T>(items: readonly T[], measure: (item: T) => number): T {
+  const values = items.map(measure);
+  return items[values.indexOf(values.reduce((a, b) => Math.min(a, b)))] as T;
+}

@@ -82,7 +82,3 @@ export function newReplicas(before: ShardTable, after: ShardTable): { shard: num
       .map((node) => ({ shard, node })),
   );
 }
-
-/** Whether a replica is being moved: the former one stays in sync until its successor is. */
-export const hasFormerReplica = ({ replicas, inSync }: ShardEntry): boolean =>
-  inSync.some((id) => !replicas.includes(id));

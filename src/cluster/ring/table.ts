@@ -29,8 +29,6 @@ export interface RingMember {
 
 export interface TableOptions extends Partial<Relief> {
   readonly sizes?: Sizes;
-  /** Owners change only where they must, or for a member that owns next to nothing. */
-  readonly keepsOwners?: boolean;
   /** Names the lost replica that a new one is replacing. If that node is back first, it keeps its place. */
   readonly formerOf?: (shard: number, replica: string) => string | undefined;
 }
@@ -48,7 +46,7 @@ export function* tableSteps(
   previous: ShardTable,
   members: readonly RingMember[],
   copies: number,
-  { sizes = equalSizes, donors = [], receivers, keepsOwners = false, formerOf }: TableOptions = {},
+  { sizes = equalSizes, donors = [], receivers, formerOf }: TableOptions = {},
 ): Steps<ShardTable> {
   const effort = new Effort();
   const afterPass = (): Steps<void> => effort.pause(previous.shards.length * shardEffort);
@@ -67,7 +65,6 @@ export function* tableSteps(
     choices.map((choice) => ({ ...choice, candidates: ring.preferRunning(choice.candidates) })),
     ring.preferRunning(ring.present),
     sizes,
-    keepsOwners,
     effort,
   );
   yield* afterPass();

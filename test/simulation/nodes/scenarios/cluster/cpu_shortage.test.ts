@@ -54,6 +54,48 @@ scenario(
   { nodes: 12, shards: 12, targets: 0 },
 );
 
+for (const [when, ownedMin] of [
+  ['always', 0],
+  // A third of 32, so that each change of owners changes which nodes lack CPU.
+  ['while they own over ten shards', 11],
+] as const)
+  scenario(
+    `nodes that lack CPU ${when} share the shards evenly through a restart, and then keep them`,
+    async (scene, a) => {
+      const { cluster } = scene;
+      const leader = leaderOf(scene, a);
+      const restarted = cluster.nodes.find((node) => node !== leader) as VirtualNode;
+      const owned = (): number[] =>
+        cluster.nodes.map(({ id }) => cluster.table.shards.filter(({ owner }) => owner === id).length);
+      const heals = new Map<VirtualNode, () => void>();
+      const load = repeat(cluster.world.clock, 1_000, () => {
+        for (const [i, node] of cluster.nodes.entries()) {
+          const lacksCpu = node.services !== undefined && (owned()[i] as number) >= ownedMin;
+          if (lacksCpu === heals.has(node)) continue;
+          heals.get(node)?.();
+          if (!heals.delete(node)) heals.set(node, starve(cluster, node, [60, 80]));
+        }
+      });
+      // Owners change from 1.1 times the mean on.
+      const assertEven = (nodes: number): void =>
+        assert.ok(Math.max(...owned()) <= (1.1 * 32) / nodes, owned().join('/'));
+      await cluster.pause(15_000);
+      restarted.kill();
+      await cluster.pause(20_000);
+      assertEven(2);
+      await scene.write(leader);
+      await restarted.start();
+      await cluster.whole();
+      await cluster.pause(20_000);
+      assertEven(3);
+      const { version } = cluster.table;
+      await cluster.pause(60_000);
+      assert.equal(cluster.table.version, version);
+      load.cancel();
+    },
+    { nodes: 3, shards: 32, targets: 0 },
+  );
+
 scenario('a node that alone is short of CPU is demoted', async (scene, a, b) => {
   starve(scene.cluster, a, [750]);
   await scene.cluster.pause(30_000);
