@@ -76,6 +76,7 @@ export { Scenario } from './ring/scenario.ts';
 export {
   dataNodes,
   emptyTable,
+  isBalancingTo,
   type ShardEntry,
   type ShardTable,
   sampleEpoch,
@@ -84,6 +85,7 @@ export {
 export {
   bytesPerSeries,
   diskOf,
+  highestCpuShare,
   idleBytes,
   limitsOf,
   type ShardReport,

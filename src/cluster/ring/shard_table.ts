@@ -10,7 +10,7 @@ export interface ShardEntry {
   readonly owner: string;
   /** Grows by one with every change of owner. */
   readonly epoch: number;
-  /** Nodes that are to have the shard, the owner first. */
+  /** Nodes that are to have the shard. The owner is first, unless it is giving its replica to another node. */
   readonly replicas: readonly string[];
   /** Nodes without which no write is acknowledged, the owner among them. */
   readonly inSync: readonly string[];
@@ -81,4 +81,11 @@ export function newReplicas(before: ShardTable, after: ShardTable): { shard: num
       .filter((node) => before.shards[shard]?.replicas.includes(node) !== true)
       .map((node) => ({ shard, node })),
   );
+}
+
+/** Whether `node` has yet to receive a shard that has all its replicas without it, as after a join or during a drain. */
+export function isBalancingTo(entry: ShardEntry | undefined, node: string): boolean {
+  if (entry === undefined) return false;
+  const { replicas, inSync } = entry;
+  return replicas.includes(node) && !inSync.includes(node) && inSync.length >= replicas.length;
 }

@@ -161,6 +161,15 @@ export function limitsOf(report: SizeReport, all: readonly SizeReport[]): { memo
   };
 }
 
+/** The highest share of its cores that one of these nodes has used lately. */
+export function highestCpuShare(reports: SizeReports, ids: readonly string[]): number {
+  const all = [...reports.values()];
+  const shares = ids
+    .flatMap((id) => reports.get(id) ?? [])
+    .map((one) => one.cpu.used / limitsOf(one, all).cores);
+  return Math.max(0, ...shares);
+}
+
 /** The node's part of the space for samples, and what is free of the whole. Other programs' files are part of neither. */
 export function diskOf(
   report: SizeReport,

@@ -76,6 +76,25 @@ const gained = (before: ShardTable, after: ShardTable): string[] =>
     replicas.filter((id) => before.shards[i]?.replicas.includes(id) !== true),
   );
 
+test('while shards reach new nodes one at a time, few change owners at once, and few that end on an old node', () => {
+  for (const count of [4, 6]) {
+    let table = computeTable(emptyTable(32), ring(3), 2);
+    const changes: number[] = [];
+    for (let arrived = -1; changes.length === 0 || arrived >= 0; ) {
+      const shards = table.shards.map((entry, shard) =>
+        shard === arrived ? { ...entry, inSync: [...new Set([...entry.inSync, ...entry.replicas])] } : entry,
+      );
+      table = computeTable({ ...table, shards }, ring(count), 2);
+      changes.push(table.shards.filter(({ epoch }, shard) => epoch !== shards[shard]?.epoch).length);
+      arrived = table.shards.findIndex(({ replicas, inSync }) => replicas.some((id) => !inSync.includes(id)));
+    }
+    const ownedByNewNodes = (32 * (count - 3)) / count;
+    assert.ok(Math.max(...changes) <= 3, changes.join());
+    // Each may take the place of a second change, where an owner has given its replica away.
+    assert.ok(changes.reduce((a, b) => a + b) <= 2 * ownedByNewNodes, changes.join());
+  }
+});
+
 test('a preference order does not depend on the order of the members, and a joiner only inserts itself', () => {
   const orders = (members: string[]) => Array.from(Array(shards).keys(), preferenceOrder(members));
   const three = orders(names(3));
@@ -443,7 +462,13 @@ function assertSound(
   for (const [shard, entry] of after.shards.entries()) {
     const had = before.shards[shard];
     const { owner, epoch, replicas, inSync, holders } = entry;
-    assert.equal(replicas[0], owner);
+    const outlastsMove = owner === had?.owner && !replicas.includes(owner);
+    if (outlastsMove)
+      assert.ok(
+        replicas.some((id) => !inSync.includes(id)),
+        'the move has ended',
+      );
+    else assert.equal(replicas[0], owner);
     assert.ok(inSync.includes(owner));
     assert.ok(
       inSync.every((id) => isThere(members, id)),

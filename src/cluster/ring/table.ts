@@ -130,6 +130,10 @@ class Ring {
     return standing !== undefined && standings.includes(standing);
   }
 
+  isStopping(id: string): boolean {
+    return this.#stopping.has(id);
+  }
+
   /** Those that are not stopping, or all if there is none. */
   preferRunning(ids: readonly string[]): readonly string[] {
     const running = ids.filter((id) => !this.#stopping.has(id));
@@ -197,9 +201,26 @@ class ShardChange implements ShardNeed {
     return movesAtOnce ? heirs.some((id) => replicas.includes(id)) : heirs.length > 0;
   }
 
+  /**
+   * Whether the owner stays until the new replicas are in sync, even if it is giving its own away. A change of owner is
+   * expensive and restarts the transfer, and a join would otherwise begin with one for half of the shards.
+   */
+  #awaitsBalancing(replicas: readonly string[]): boolean {
+    const { owner } = this.#entry;
+    const survivors = this.#presentSurvivors();
+    const arriving = replicas.filter((id) => !this.#survivors.includes(id));
+    const isBalancing =
+      arriving.length > 0 && this.#survivors.length >= replicas.length && !this.#isTemporary;
+    const canFinish =
+      survivors.some((id) => replicas.includes(id)) && arriving.every((id) => this.#ring.is(id, 'present'));
+    return isBalancing && canFinish && survivors.includes(owner) && !this.#ring.isStopping(owner);
+  }
+
   ownerChoice(replicas: readonly string[], temporaryOwners: () => readonly string[]): OwnerChoice {
     const { owner: previous, replicas: before } = this.#entry;
     const present = replicas.filter((id) => this.#ring.is(id, 'present'));
+    // The choice only counts towards the loads, so that other shards do not change owners to make up for this one.
+    if (this.#awaitsBalancing(replicas)) return { previous, candidates: present };
     if (this.#goesOn(replicas)) {
       const caughtUp = present.filter((id) => this.#survivors.includes(id));
       // No replica has caught up yet, so the leaving owner continues until one has.
@@ -222,19 +243,22 @@ class ShardChange implements ShardNeed {
     );
   }
 
-  next(replicas: readonly string[], owner: string): ShardEntry {
+  next(replicas: readonly string[], chosen: string): ShardEntry {
     const entry = this.#entry;
     if (this.#awaitsReport()) return entry;
+    const keepsOwner = this.#awaitsBalancing(replicas);
+    const owner = keepsOwner ? entry.owner : chosen;
     const inSync = this.#inSync(replicas, owner);
     const left = this.#goesOn(replicas) ? [] : entry.inSync;
     const holders = [...new Set([...left, ...entry.holders])].filter(
       (id) => this.#ring.knows(id) && !inSync.includes(id),
     );
     const before = entry.replicas.filter((id) => replicas.includes(id));
+    const listedOwner = keepsOwner && !replicas.includes(owner) ? [] : [owner];
     const next = {
       owner,
       epoch: owner === entry.owner ? entry.epoch : entry.epoch + 1,
-      replicas: [...new Set([owner, ...before, ...replicas])],
+      replicas: [...new Set([...listedOwner, ...before, ...replicas])],
       inSync,
       holders,
     };

@@ -1,7 +1,8 @@
 /** Handles the workers' calls about other nodes: connecting the channel, and reporting replicas to the Raft group. */
 
-import { ProposalError, proposalErrorCodes } from '../../cluster/index.ts';
+import { highestCpuShare, ProposalError, proposalErrorCodes, sizeReportsIn } from '../../cluster/index.ts';
 import { portPipe, requestKinds, splice } from '../../lib/rpc/index.ts';
+import { BalancingTurns } from '../../storage/replication/index.ts';
 import {
   changeInSyncCall,
   connectCall,
@@ -10,16 +11,18 @@ import {
   listenerOpenedCall,
   mayMoveCall,
   noteBackdatingCall,
+  noteTurnCall,
   noteUnlistedCall,
   pingCall,
   storeCycle,
   syncedCall,
+  takeTurnCall,
 } from '../../storage/shards/index.ts';
 import type { ClusterContext } from '../wiring/context.ts';
 
 const pingDeadlineMs = 1_000;
 
-export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterContext): void {
+export function handlePeerCalls({ calls, cluster, workers, moves, clock }: ClusterContext): void {
   const self = cluster.nodeId;
   // A sibling gets the port itself. Packets for another node are relayed.
   calls.handle(connectCall, async ({ nodeId, shard, port }) => {
@@ -35,6 +38,15 @@ export function handlePeerCalls({ calls, cluster, workers, moves }: ClusterConte
     cluster.verification.replicas.learn({ type: 'synced' }, { numbers: [shard], of }),
   );
   calls.handle(mayMoveCall, ({ bytes, copies }) => moves.take(bytes, copies));
+  const turns = new BalancingTurns({
+    clock,
+    cpuShareOf: (shard) => {
+      const reports = sizeReportsIn(cluster.raft.keyed('size').entries());
+      return highestCpuShare(reports, cluster.shards.table()?.shards[shard]?.inSync ?? []);
+    },
+  });
+  calls.handle(takeTurnCall, (shard) => turns.take(shard));
+  calls.handle(noteTurnCall, ({ shard, isLast }) => turns.note(shard, isLast));
   calls.handle(foundDataCall, ({ fromMs, ...found }) => cluster.shards.reportData(found, fromMs));
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
     if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))

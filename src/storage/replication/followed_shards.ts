@@ -1,7 +1,9 @@
 /** Passes the frames from other nodes to this worker's ShardActors, unless they come from a former owner. */
 
+import { isBalancingTo } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
-import type { ClusterView, HostedShards } from '../shards/index.ts';
+import { callThread, type Thread } from '../../lib/calls/index.ts';
+import { type ClusterView, type HostedShards, noteTurnCall, takeTurnCall } from '../shards/index.ts';
 import { warnUnstored } from './block_receiver.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import type { LossTracker } from './repair/loss_tracker.ts';
@@ -24,6 +26,8 @@ type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'isDividing' | 
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
+  /** Gives balancing shards their turns. Without it, they need none. */
+  readonly control?: Thread;
   readonly guard?: Pick<TransferGuard, 'admits'>;
   readonly repair?: { readonly losses: Pick<LossTracker, 'standingOf'> };
   readonly replication: Pick<Replication, 'actors' | 'running'>;
@@ -37,6 +41,8 @@ export class FollowedShards {
   readonly #clogged = new Set<number>();
   /** Shards that were empty when their transfer began, until a probe finds them in sync. */
   readonly #arriving = new Set<number>();
+  /** Shards that were given a turn, until their transfer ends. */
+  readonly #inTurn = new Set<number>();
 
   constructor(view: ClusterView, hosted: Shards, deps: Deps) {
     this.#view = view;
@@ -56,6 +62,7 @@ export class FollowedShards {
       const lane = laneOf(shard, frames);
       const followed = payload.length <= atOnceBytesMax ? this.#follow(shard, lane, frames) : undefined;
       const stored = (followed ?? this.#takeAll(shard, lane, frames)).then((status) => {
+        if (this.#inTurn.has(shard)) this.#noteTurn(shard, endsTransfer(frames, status));
         if (statuses.set(shard, status).size === byShard.size) resolve();
       });
       storing.push({ shard, lane, stored });
@@ -78,30 +85,62 @@ export class FollowedShards {
 
   /** Resolves with the encoded results for this worker's shards, if its stores have that number of splits. */
   probe(request: Uint8Array, splits: number): Promise<Uint8Array> {
-    const hosted = this.#hosted;
-    return respondToProbes(request, async (probe: Probe) => {
-      const { shard, purpose } = probe;
-      // Nodes that start together compare before either adopts the table of a split.
-      const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
-      if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
-      const standing = this.#deps.repair?.losses.standingOf(shard);
-      if (this.#isInSync(shard)) this.#arriving.delete(shard);
-      else if (!hosted.hasData(shard)) this.#arriving.add(shard);
-      if (purpose !== 'handoff' && !hosted.hasData(shard))
-        return purpose === 'follow' &&
-          probe.stamps.size > 0 &&
-          !this.#isInSync(shard) &&
-          (await this.#deps.guard?.admits('starting')) === false
-          ? undefined
-          : { ...emptyReplica, standing };
-      await hosted.host(shard);
-      const actor = this.#deps.replication.actors.get(shard);
-      const result = await actor?.ask<ProbeResult>(
-        (replyTo) => ({ type: 'probe', probe, replyTo }),
-        responseDeadlineMs,
-      );
-      return result && { ...result, standing };
+    return respondToProbes(request, async (probe) => {
+      const { control } = this.#deps;
+      // The owner may have been the first to get the table that says why this node receives the shard.
+      if (probe.purpose === 'follow' && !this.#isReplica(probe.shard)) await this.#view.changed(newerTableMs);
+      return control !== undefined && this.#needsTurn(probe)
+        ? this.#compareInTurn(probe, splits, control)
+        : this.#compare(probe, splits);
     });
+  }
+
+  /** An empty shard costs nothing. An owner of 0.8 asks for eight shards in one request, which would wait for them all. */
+  #needsTurn({ shard, purpose, stamps }: Probe): boolean {
+    const view = this.#view;
+    const startsTransfer = purpose === 'follow' && stamps.size > 0 && this.#hosted.isMine(shard);
+    return startsTransfer && isBalancingTo(view.table.shards[shard], view.self) && view.hasVersion('0.9');
+  }
+
+  async #compareInTurn(probe: Probe, splits: number, control: Thread): Promise<ProbeResult | undefined> {
+    if (!(await callThread(control, takeTurnCall, probe.shard))) return undefined;
+    this.#inTurn.add(probe.shard);
+    const result = await this.#compare(probe, splits);
+    // The transfer was refused, or this replica hands off first.
+    if (result === undefined || result.isAhead) this.#noteTurn(probe.shard, true);
+    return result;
+  }
+
+  /** If this is lost, the turn ends after a silence. */
+  #noteTurn(shard: number, isLast: boolean): void {
+    const { control } = this.#deps;
+    if (isLast) this.#inTurn.delete(shard);
+    if (control !== undefined) callThread(control, noteTurnCall, { shard, isLast }).catch(() => undefined);
+  }
+
+  async #compare(probe: Probe, splits: number): Promise<ProbeResult | undefined> {
+    const hosted = this.#hosted;
+    const { shard, purpose } = probe;
+    // Nodes that start together compare before either adopts the table of a split.
+    const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
+    if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
+    const standing = this.#deps.repair?.losses.standingOf(shard);
+    if (this.#isInSync(shard)) this.#arriving.delete(shard);
+    else if (!hosted.hasData(shard)) this.#arriving.add(shard);
+    if (purpose !== 'handoff' && !hosted.hasData(shard))
+      return purpose === 'follow' &&
+        probe.stamps.size > 0 &&
+        !this.#isInSync(shard) &&
+        (await this.#deps.guard?.admits('starting')) === false
+        ? undefined
+        : { ...emptyReplica, standing };
+    await hosted.host(shard);
+    const actor = this.#deps.replication.actors.get(shard);
+    const result = await actor?.ask<ProbeResult>(
+      (replyTo) => ({ type: 'probe', probe, replyTo }),
+      responseDeadlineMs,
+    );
+    return result && { ...result, standing };
   }
 
   /** Undefined if the frames have to wait for anything. Never rejects. */
@@ -148,6 +187,12 @@ export class FollowedShards {
     }
   }
 
+  #isReplica(shard: number): boolean {
+    return (
+      this.#isInSync(shard) || this.#view.table.shards[shard]?.replicas.includes(this.#view.self) === true
+    );
+  }
+
   #isInSync(shard: number): boolean {
     return this.#view.table.shards[shard]?.inSync.includes(this.#view.self) === true;
   }
@@ -166,7 +211,7 @@ export class FollowedShards {
     const entry = this.#view.table.shards[shard];
     if (entry === undefined) return true;
     const { self } = this.#view;
-    const isReplica = entry.replicas.includes(self) || entry.inSync.includes(self);
+    const isReplica = this.#isReplica(shard);
     return entry.epoch > epoch || entry.owner === self || !isReplica;
   }
 }
@@ -175,4 +220,10 @@ export class FollowedShards {
 function laneOf(shard: number, frames: readonly ReplicaFrame[]): number {
   const isBulk = frames[0]?.kind === 'handOver' || frames.every(({ kind }) => blockKinds.has(kind));
   return shard * 2 + Number(isBulk);
+}
+
+/** A sync ends with the owner's stamps. After a refusal, the owner starts another. */
+function endsTransfer(frames: readonly ReplicaFrame[], status: FrameStatus): boolean {
+  const isRefused = status === 'failed' || status === 'stale' || status === 'unknownStream';
+  return isRefused || frames.some(({ kind }) => kind === 'merge' || kind === 'adopt');
 }

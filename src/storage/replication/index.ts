@@ -1,3 +1,4 @@
+export { BalancingTurns } from './balancing_turns.ts';
 export {
   compareStampsCall,
   declareCall,

@@ -3,7 +3,7 @@
  * timeout, the Raft proposals and the catch-up slots.
  */
 
-import { proposalErrorCodes } from '../../cluster/index.ts';
+import { isBalancingTo, proposalErrorCodes } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, changeInSyncCall, type PeerChannel } from '../shards/index.ts';
@@ -24,7 +24,7 @@ const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
  * stores.
  */
 const afterSplitMs = 30_000;
-/** Most shards are small, and each takes several round trips. */
+/** For shards that lack a replica. Most are small, and each takes several round trips. */
 const catchUpsAtOnce = 8;
 /** A catch-up holds its messages and up to 8 MiB of live records, and the worker may be sending to several nodes. */
 const spareBytesPerCatchUp = 48 << 20;
@@ -99,12 +99,15 @@ export class ReplicaPeer {
 
   /** The probes of one turn of the event loop share a request. */
   async probe(probe: Probe): Promise<ProbeResult> {
+    const route = { peers: this.#deps.peers, node: this.#node };
+    // The node holds this one until the shard's turn, which must not delay the probes that writes wait for.
+    if (this.#isBalancing(probe)) return resultFor(probe.shard, this.#node, await sendProbes([probe], route));
     const list: Probe[] = [];
     this.#probes ??= {
       list,
       results: delay(this.clock, 0).then(() => {
         this.#probes = undefined;
-        return sendProbes(list, { peers: this.#deps.peers, node: this.#node });
+        return sendProbes(list, route);
       }),
     };
     this.#probes.list.push(probe);
@@ -241,10 +244,18 @@ export class ReplicaPeer {
     return size < catchUpsAtOnce && size * spareBytesPerCatchUp <= (this.#deps.spareBytes?.() ?? Infinity);
   }
 
+  #isBalancing({ shard }: { readonly shard: number }): boolean {
+    return isBalancingTo(this.#deps.view.table.shards[shard], this.#node);
+  }
+
   #startCatchUps(): void {
     for (const follower of this.#catchingUp.keys()) if (follower.isClosed) this.#catchingUp.delete(follower);
     while (this.#waiting.length > 0 && this.#hasFreeSlot()) {
-      const index = this.#waiting.findLastIndex(({ follower }) => this.#isDue(follower));
+      // The node receives one balancing shard at a time, so a second would only wait there.
+      const mayBalance = ![...this.#catchingUp.keys()].some((follower) => this.#isBalancing(follower));
+      const index = this.#waiting.findLastIndex(
+        ({ follower }) => this.#isDue(follower) && (mayBalance || !this.#isBalancing(follower)),
+      );
       const [next] = index < 0 ? [] : this.#waiting.splice(index, 1);
       if (next === undefined) break;
       const event: Event = { type: 'turn', follower: next.follower };

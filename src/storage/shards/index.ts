@@ -24,10 +24,12 @@ export {
   listenerOpenedCall,
   mayMoveCall,
   noteBackdatingCall,
+  noteTurnCall,
   noteUnlistedCall,
   pingCall,
   type SyncChange,
   syncedCall,
+  takeTurnCall,
   writableCall,
 } from './control_calls.ts';
 export { DeletionFence } from './deletion_fence.ts';

@@ -216,9 +216,11 @@ export class VirtualNode {
       openTransport: async ({ listenAddress }, handlers) =>
         transports.open({ id: this.id, process: clock }, listenAddress, handlers),
     });
-    const take = (bytes: number): Promise<void> => {
+    const take = async (bytes: number): Promise<void> => {
       world.bytes.moved += bytes;
-      return delay(clock, world.stream(`copies ${this.id}`).between(0, world.pace.copyMs));
+      world.bytes.moving += bytes;
+      await delay(clock, world.stream(`copies ${this.id}`).between(0, world.pace.copyMs));
+      world.bytes.moving -= bytes;
     };
     const services = startServices({
       ...context,

@@ -37,7 +37,8 @@ export class World {
   readonly #seed: number;
   readonly #streams = new Map<string, Chance>();
   /** Sent by syncs that no write waits for; and of WAL records and block files on all disks. */
-  readonly bytes: { moved: number; written: number } = { moved: 0, written: 0 };
+  /** `moving` is the part of `moved` that still waits at its sender. */
+  readonly bytes: Record<'moved' | 'moving' | 'written', number> = { moved: 0, moving: 0, written: 0 };
   /** Sees what the actors of a control thread and a worker send each other. */
   onActorFrames: ((frames: readonly unknown[]) => void) | undefined;
   /** Messages between threads so far: while there are new ones time stands still. */

@@ -3,7 +3,7 @@ import { Labels, placementShard, WriteBatchBuilder } from '../../../../../src/li
 import type { VirtualCluster } from '../../simulator/cluster.ts';
 
 /** The size of a label value that makes a copy of the head large, without making it slow to check. */
-const ballastBytes = 60_000;
+export const ballastBytes = 60_000;
 /** A missed record can travel as a handoff and back again, and a sync can be interrupted. */
 const movedPerWrittenMax = 2;
 const slackBytes = 8_000;

@@ -1,0 +1,63 @@
+/** Balancing is gentle; restoring a lost replica is not. */
+import assert from 'node:assert/strict';
+import { repeat } from '../../../../../src/lib/base/index.ts';
+import type { VirtualCluster } from '../../simulator/cluster.ts';
+import { scenario } from './demotion_scene.ts';
+import { addBallast, ballastBytes } from './moved_bytes.ts';
+
+const shards = 12;
+/** Each head is one message, which waits for up to this long at its sender. */
+const pace = { lateMs: 20, diskMs: 5, copyMs: 1_000 };
+
+/** Gives all shards the same size. The returned function tells the most that were on their way at once. */
+async function watchTransfers(cluster: VirtualCluster): Promise<() => number> {
+  await addBallast(cluster, [...Array(shards).keys()]);
+  let movingMax = 0;
+  const timer = repeat(cluster.world.clock, 20, () => {
+    movingMax = Math.max(movingMax, cluster.world.bytes.moving);
+  });
+  return () => {
+    timer.cancel();
+    return Math.round(movingMax / ballastBytes);
+  };
+}
+
+scenario(
+  'a new node receives one shard at a time, and their owners change last',
+  async ({ cluster }) => {
+    const mostAtOnce = await watchTransfers(cluster);
+    const before = cluster.table.shards;
+    const added = cluster.add('node');
+    await added.start();
+    const planned = () => cluster.table.shards.filter(({ replicas }) => replicas.includes(added.id));
+    await cluster.until('it is given replicas', () => planned().length > 0);
+    assert.ok(
+      planned().some(({ owner, replicas }) => !replicas.includes(owner)),
+      'an owner gives its replica away',
+    );
+    for (const [shard, entry] of cluster.table.shards.entries())
+      if (entry.replicas.includes(added.id)) assert.equal(entry.owner, before[shard]?.owner);
+    await cluster.whole();
+    await cluster.pause(2_000);
+    assert.equal(mostAtOnce(), 1);
+    assert.equal(cluster.table.shards.filter(({ owner }) => owner === added.id).length, shards / 4);
+    for (const { owner, replicas, inSync } of cluster.table.shards)
+      assert.deepEqual([replicas[0], inSync.toSorted()], [owner, replicas.toSorted()]);
+  },
+  { shards, targets: 0, pace },
+);
+
+scenario(
+  'the replicas of a lost node are restored several at a time',
+  async ({ cluster }, a) => {
+    const mostAtOnce = await watchTransfers(cluster);
+    a.kill();
+    await cluster.until('all are restored', () =>
+      cluster.table.shards.every(({ inSync }) => inSync.length === 2 && !inSync.includes(a.id)),
+    );
+    // Two nodes receive.
+    const most = mostAtOnce();
+    assert.ok(most > 2, `${most} at once`);
+  },
+  { shards, targets: 0, pace, replaceAfterMs: 5_000 },
+);
