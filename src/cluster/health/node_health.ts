@@ -9,7 +9,7 @@ import {
   type HealthResponse,
   HealthResponseSchema,
 } from '../../../proto/gen/torchring/v1/health_pb.ts';
-import { type Clock, errorText, type Logger, type TimedWrites } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, type Problem, type TimedWrites } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/rpc/index.ts';
 import type { ControlCommand } from '../control/commands.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
@@ -35,6 +35,8 @@ const reportIntervalMs = { quiet: 10_000, shortOfCpu: 3_000 } as const;
 const calmAfterMs = 30_000;
 /** A shorter shortage is a burst of work, such as a start or a heavy query. */
 const shortageShownAfterMs = 20_000;
+/** A node's own start, with its WAL replay, may starve it for longer than that. */
+const stretchShownAfterMs = 60_000;
 /** Of fewer members, none is outnumbered by its peers. */
 const membersMin = 3;
 /** For how long a response shows that a quorum exists. A leader that has just been cut off responds too, but not for long. */
@@ -70,6 +72,8 @@ export class NodeHealth {
   #heard = { index: 0, isDemoted: false, untilMs: Number.NEGATIVE_INFINITY };
   /** By the leader's latest response. */
   #shortage = { nodes: 0, sinceMs: 0, untilMs: Number.NEGATIVE_INFINITY };
+  /** Undefined while this node has the CPU that it needs. */
+  #starvedSinceMs: number | undefined;
   #ledMs: number;
   #announced: readonly unknown[] = [];
 
@@ -165,6 +169,15 @@ export class NodeHealth {
     return this.isShortOfCpu && this.#deps.clock.monotonicMs() - sinceMs >= shortageShownAfterMs ? nodes : 0;
   }
 
+  /** A node that has stretched its timeouts on its own. A shortage of the whole cluster is reported once, as `cpu_short`. */
+  problems(): Problem[] {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const hasLasted = nowMs - (this.#starvedSinceMs ?? nowMs) >= stretchShownAfterMs;
+    if (!hasLasted || this.isShortOfCpu || this.#members().length < 2) return [];
+    const message = `The node waits for a CPU for over half of the time, so it takes ${starvedTimeoutFactor} times as long to notice that a silent node is down`;
+    return [{ code: 'node_cpu_short', severity: 'warning', message }];
+  }
+
   /** Call in every round, with this node's measurements while `isMeasured`. */
   round(
     measured: Omit<HealthReport, 'node' | 'lacksQuorum' | 'isStarved'> | undefined,
@@ -179,6 +192,7 @@ export class NodeHealth {
       lacksQuorum: group.node.lacksQuorum,
     };
     if (this.#report !== undefined) this.#send(this.#report);
+    this.#starvedSinceMs = isStarved ? (this.#starvedSinceMs ?? clock.monotonicMs()) : undefined;
     // A starved node does not wait for the leader's verdict, which comes late, or never before the bootstrap.
     this.#deps.setTimeoutFactor(isStarved || this.isShortOfCpu ? starvedTimeoutFactor : 1);
     this.observeMembers();

@@ -195,6 +195,10 @@ export const problemKinds = {
     remedy:
       'Raise the CPU limits, add cores or machines, or reduce the load. More nodes on the same cores do not help.',
   },
+  node_cpu_short: {
+    title: 'Node short of CPU',
+    remedy: "Raise the node's CPU limit, or move other programs off its machine.",
+  },
   worker_unavailable: {
     title: 'Worker unavailable',
     remedy: "If this lasts, look for a crash in the node's log, and check its CPU and memory.",

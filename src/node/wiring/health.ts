@@ -40,7 +40,7 @@ export function wireHealth(context: ClusterContext, targets: TargetAssigner, out
       return { unreached: opinions.unreached, isExamining: suspects.length > 0 };
     },
   });
-  cluster.problems.watch(() => opinions.problems());
+  cluster.problems.watch(() => [...health.problems(), ...opinions.problems()]);
   context.onStop(() => {
     monitor.stop();
     trials.stop();

@@ -103,6 +103,25 @@ scenario('a node that alone is short of CPU is demoted', async (scene, a, b) => 
   assert.doesNotMatch(await scene.status(b), /CPU/);
 });
 
+scenario(
+  'a starved node that keeps its work says that it has stretched its timeouts, once that lasts',
+  async (scene, a) => {
+    const heal = starve(scene.cluster, a, [60, 80]);
+    const isShown = async (): Promise<boolean> =>
+      (await a.use(({ status }) => status.view())).verdict.problems.some(
+        ({ code }) => code === 'node_cpu_short',
+      );
+    await scene.cluster.pause(30_000);
+    assert.equal(await isShown(), false);
+    await scene.cluster.pause(40_000);
+    assert.equal(await isShown(), true);
+    heal();
+    await scene.cluster.pause(15_000);
+    assert.equal(await isShown(), false);
+  },
+  { targets: 0 },
+);
+
 for (const [fault, withinMs] of [
   ['crash', 10_000],
   ['power cut', 35_000],
