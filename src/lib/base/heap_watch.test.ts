@@ -36,6 +36,9 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
       held -= emptied;
     },
     shrink: () => shrinks++,
+    youngBytes: () => 0,
+    cpuMs: () => 0,
+    beginShrinking: () => assert.fail(),
   });
   const seen = (megabytes: number): number => {
     used = megabytes;
@@ -65,4 +68,37 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
   assert.equal(shrinks, 1, 'and is not shrunk');
   stop();
   assert.equal(look, undefined);
+});
+
+test('the young generation is shrunk after an idle minute, and kept while the thread works', () => {
+  let [nowMs, look] = [0, (): void => undefined];
+  const clock: Clock = {
+    nowMs: () => nowMs,
+    monotonicMs: () => nowMs,
+    after: (_, run) => {
+      look = run;
+      return { cancel: () => undefined };
+    },
+  };
+  let [young, cpuMs] = [64, 0];
+  const stop = watchHeap({
+    clock,
+    usedBytes: () => 20 * megabyte,
+    heldBytes: () => 20 * megabyte,
+    beginCollection: () => assert.fail(),
+    shrink: () => assert.fail(),
+    youngBytes: () => young * megabyte,
+    cpuMs: () => cpuMs,
+    beginShrinking: () => (young /= 8),
+  });
+  const afterMinute = (cpuShare: number): number => {
+    cpuMs += cpuShare * 60_000;
+    nowMs += 60_000;
+    look();
+    return young;
+  };
+  assert.equal(afterMinute(0.1), 64);
+  assert.equal(afterMinute(0.01), 8);
+  assert.equal(afterMinute(0.01), 8, 'a small one is left alone');
+  stop();
 });

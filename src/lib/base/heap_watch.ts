@@ -1,7 +1,8 @@
 /**
  * V8 collects a heap once it has doubled, which favours speed over size: the garbage of a thousand scrapes, or of a
  * start, would stay resident. While the heap is small enough for a collection to take tens of milliseconds, this
- * collects it sooner.
+ * collects it sooner. V8 also grows the young generation with every object that survives in it, however slowly, and
+ * never shrinks it. This does so once the thread is idle.
  */
 import type { Clock } from './clock.ts';
 import { repeat } from './repeat.ts';
@@ -18,6 +19,10 @@ const heapBytesMax = 128 * 1024 * 1024;
 const emptiedBytesMax = 4 * 1024 * 1024;
 /** Shrinking stops the thread for some milliseconds per megabyte, and discards optimized code. */
 const shrunkBytesMax = 64 * 1024 * 1024;
+/** The young generation of a thread that has just started. */
+const idleYoungBytesMax = 16 * 1024 * 1024;
+/** A thread is idle if it takes less than this share of a core for this long, which includes the usual rule intervals. */
+const idle = { cpuShare: 0.05, periodMs: 60_000 } as const;
 
 export interface HeapWatch {
   readonly clock: Clock;
@@ -29,10 +34,18 @@ export interface HeapWatch {
   readonly beginCollection: () => void;
   /** Empties pages and gives them back to the system. */
   readonly shrink: () => void;
+  /** The size of the young generation's pages. */
+  readonly youngBytes: () => number;
+  /** This thread's CPU time so far. */
+  readonly cpuMs: () => number;
+  /** Starts a collection that also shrinks the young generation, without stopping the thread. */
+  readonly beginShrinking: () => void;
 }
 
 /** Starts watching. Returns a function that stops it. */
-export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink }: HeapWatch): () => void {
+export function watchHeap(watch: HeapWatch): () => void {
+  const { clock, usedBytes, heldBytes, beginCollection, shrink } = watch;
+  const shrinkIfIdle = idleShrinker(watch);
   /** The minimum since the last collection, which approximates the live size. */
   let leastBytes = usedBytes();
   /** The heap's size at the last check if that started a collection; otherwise 0. */
@@ -40,6 +53,7 @@ export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink
   const timer = repeat(clock, intervalMs, () => {
     if (heldBeforeBytes - heldBytes() > emptiedBytesMax && usedBytes() <= shrunkBytesMax) shrink();
     heldBeforeBytes = 0;
+    shrinkIfIdle();
     const bytes = usedBytes();
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes - leastBytes > Math.max(garbageBytesMax, leastBytes / 2) && bytes <= heapBytesMax) {
@@ -49,4 +63,15 @@ export function watchHeap({ clock, usedBytes, heldBytes, beginCollection, shrink
     }
   });
   return () => timer.cancel();
+}
+
+function idleShrinker({ clock, cpuMs, youngBytes, usedBytes, beginShrinking }: HeapWatch): () => void {
+  let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+  return () => {
+    const elapsedMs = clock.monotonicMs() - since.atMs;
+    if (elapsedMs < idle.periodMs) return;
+    const wasIdle = cpuMs() - since.cpuMs < idle.cpuShare * elapsedMs;
+    since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+    if (wasIdle && youngBytes() > idleYoungBytesMax && usedBytes() <= shrunkBytesMax) beginShrinking();
+  };
 }

@@ -64,6 +64,11 @@ function oldBytes(size: 'space_size' | 'space_used_size'): number {
   return spaces.reduce((sum, space) => sum + (space.space_name === 'new_space' ? 0 : space[size]), 0);
 }
 
+function youngBytes(): number {
+  const spaces = process.getBuiltinModule('node:v8').getHeapSpaceStatistics();
+  return spaces.find((space) => space.space_name === 'new_space')?.space_size ?? 0;
+}
+
 /** Keeps this thread's heap small. Returns a function that stops it. */
 export function keepHeapSmall(clock: Clock): () => void {
   return watchHeap({
@@ -72,5 +77,11 @@ export function keepHeapSmall(clock: Clock): () => void {
     heldBytes: () => oldBytes('space_size'),
     beginCollection,
     shrink: shrinkHeap,
+    youngBytes,
+    cpuMs: () => {
+      const { user, system } = process.threadCpuUsage();
+      return (user + system) / 1000;
+    },
+    beginShrinking,
   });
 }
