@@ -4,7 +4,7 @@
  */
 import { createRequire } from 'node:module';
 import { availableParallelism, totalmem } from 'node:os';
-import { cgroupMemoryBytes } from './cgroup_limits.mjs';
+import { cgroupCores, cgroupMemoryBytes } from './cgroup_limits.mjs';
 
 /**
  * Node's file system. An import of it would run all of its getters, and load its streams: a seventh of the time that Node
@@ -33,9 +33,20 @@ function memoryBytes(words) {
   return given && given !== '0' ? bytesOf(given) : machineBytes;
 }
 
+const defaultWorkersMax = 8;
+
+/** One core is left for the rest. The nodes of a machine divide its cores, and each has to fit into its CPU quota. */
+export function defaultWorkers(
+  nodesOnMachine = 1,
+  cores = availableParallelism(),
+  quotaCores = cgroupCores(),
+) {
+  const workers = Math.floor(Math.min((cores - 1) / nodesOnMachine, quotaCores - 1));
+  return Math.max(1, Math.min(defaultWorkersMax, workers));
+}
+
 /** The control thread and the workers. */
-const threadCount = (words) =>
-  1 + (Number(flagValue(words, 'workers')) || Math.max(1, Math.min(8, availableParallelism() - 1)));
+const threadCount = (words) => 1 + (Number(flagValue(words, 'workers')) || defaultWorkers());
 
 const isNode = ([command = '']) => command === 'node' || command.startsWith('-');
 

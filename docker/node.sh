@@ -82,6 +82,11 @@ rm -f "$slot/stopped"
 [ ! -e /data/node.json ] || move_anonymous_volume
 
 export TORCHRING_MEMORY_SHARED=${TORCHRING_MEMORY_SHARED:-true}
+# The three nodes of a new cluster share the machine's cores. A range of worker ports limits the number by itself.
+if [[ -z ${TORCHRING_WORKERS-}${TORCHRING_CLUSTER_WORKER_PORTS-} && $* != *--cluster.worker-ports* ]]; then
+  TORCHRING_WORKERS=$(node -e "import('/app/bin/launcher.mjs').then((it) => console.log('%s', it.defaultWorkers(3)))")
+  export TORCHRING_WORKERS
+fi
 
 # The drainer starts removed nodes with the same settings, so that retention and replication stay as they are.
 printf '%s\0' "$@" | write_file /cluster/arguments

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { cgroupCores, cgroupMemoryBytes } from '../../bin/cgroup_limits.mjs';
+import { defaultWorkers } from '../../bin/launcher.mjs';
 
 const limitOf = (cgroup: string, files: Record<string, string>, limit = cgroupMemoryBytes): number =>
   limit((path) =>
@@ -57,4 +58,12 @@ test('the launcher sizes the heap by the limit, not by a reservation', () => {
     const flags = execFileSync(process.execPath, ['--eval', script], { encoding: 'utf8', env: {} });
     assert.equal(/old-space-size=(\d+)/.exec(flags)?.[1], heap);
   }
+});
+
+test('nodes on one machine divide its cores but one, and each stays within its own quota', () => {
+  const workers = (nodes: number, quota: number) =>
+    [2, 4, 8, 16, 64].map((cores) => defaultWorkers(nodes, cores, quota));
+  assert.deepEqual(workers(1, Infinity), [1, 3, 7, 8, 8]);
+  assert.deepEqual(workers(3, Infinity), [1, 1, 2, 5, 8]);
+  assert.deepEqual(workers(3, 3.5), [1, 1, 2, 2, 2]);
 });

@@ -2,12 +2,8 @@
  * Starts the shard worker threads as soon as their number is known, so that they load their code while the
  * control thread loads its own. It has almost no imports, so that nothing delays them.
  */
-import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
-import { cgroupCores } from '../../../bin/cgroup_limits.mjs';
-
-/** The maximum default number of workers. */
-const workersMax = 8;
+import { defaultWorkers } from '../../../bin/launcher.mjs';
 
 const entry = new URL('./worker_main.ts', import.meta.url);
 
@@ -17,9 +13,7 @@ const entry = new URL('./worker_main.ts', import.meta.url);
  */
 export function workerCount(flag: number, role: 'node' | 'witness'): number {
   if (role === 'witness') return 0;
-  if (flag > 0) return flag;
-  const cores = Math.min(availableParallelism(), Math.floor(cgroupCores()));
-  return Math.max(1, Math.min(workersMax, cores - 1));
+  return flag > 0 ? flag : defaultWorkers();
 }
 
 export class EarlyWorkers {

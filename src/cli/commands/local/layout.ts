@@ -1,6 +1,9 @@
 /** Where the nodes of a local cluster listen and keep their data: everything follows from the base port and the folder. */
 
+import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { cgroupCores } from '../../../../bin/cgroup_limits.mjs';
+import { defaultWorkers } from '../../../../bin/launcher.mjs';
 import { environmentName } from '../../../node/index.ts';
 import { generatedSecretFile } from './secret.ts';
 
@@ -88,6 +91,16 @@ export function defaultFlags(options: LocalOptions, hasMachine: boolean): string
   ].flatMap((flag) => (isGiven(options, flag.split('=')[0] ?? '') ? [] : `--${flag}`));
 }
 
+/** Each worker takes about 30 MB even while it is idle, and few local clusters have work for more. */
+const workersMax = 2;
+
+/** The nodes share the cores and the CPU quota of `local`. A range of worker ports limits the number by itself. */
+function workersFlag(options: LocalOptions, nodes: number): string[] {
+  if (isGiven(options, 'workers') || isGiven(options, 'cluster.worker-ports')) return [];
+  const cores = Math.min(availableParallelism(), cgroupCores());
+  return [`--workers=${Math.min(workersMax, defaultWorkers(nodes, cores))}`];
+}
+
 /** The arguments of `torchring` that start one of them. */
 export function nodeArguments(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): string[] {
   const configFile = options.configFile ?? join(options.dataPath, 'prometheus.yml');
@@ -108,6 +121,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     `--cluster.expect=${all.length}`,
     ...all.filter((other) => other !== node).map((other) => `--cluster.join=127.0.0.1:${other.grpcPort}`),
     '--memory.shared',
+    ...workersFlag(options, all.length),
     '--web.enable-lifecycle',
     '--web.enable-pushgateway',
     '--web.enable-rules-api',
