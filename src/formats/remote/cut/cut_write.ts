@@ -1,4 +1,4 @@
-/** Cuts a remote write 1.0 request. */
+/** Cuts a remote write 1.0 request. Of most series it only finds `job` and `instance`. */
 import { knownFields } from '../known_fields.ts';
 import { ProtoReader } from '../proto_reader.ts';
 import { ownPart, type PartChoice, PartRanges, type Parts } from './parts.ts';
@@ -8,8 +8,8 @@ import { SentLabels } from './sent_labels.ts';
 const requestSeries = 0x0a;
 const requestMetadata = 0x1a;
 const seriesLabel = 0x0a;
-const labelName = 0x0a;
-const labelValue = 0x12;
+/** Its tag and length, and those of its name, and the name. */
+const labelBytesMin = 5;
 
 /** Throws RemoteRequestError: `message_malformed`. */
 export function cutWrite(request: Uint8Array, choice: PartChoice): Parts {
@@ -28,26 +28,27 @@ export function cutWrite(request: Uint8Array, choice: PartChoice): Parts {
   return ranges.finish(request);
 }
 
-/** Reads the series at the cursor. */
+/**
+ * Reads the series at the cursor, whose decoder checks it. Labels in an unusual encoding are misread or missed. Such a series may go
+ * to a wrong worker, which passes it on.
+ */
 function partOf(reader: ProtoReader, end: number, labels: SentLabels, choice: PartChoice): number {
   const { bytes } = reader;
+  let { at } = reader;
+  let needsTarget = true;
+  reader.seek(end);
   labels.clear();
-  while (reader.at < end) {
-    const tag = reader.tag(end);
-    if (tag !== seriesLabel) {
-      reader.skip(tag, end);
-      continue;
-    }
-    const labelEnd = reader.window(end);
-    const nameStart = reader.at + 2;
-    reader.seek(labelEnd);
-    if (nameStart >= labelEnd) continue;
-    // This misreads a label whose name comes last or has over 127 bytes, or whose value has over 16 KiB. Such a series may go to
-    // a wrong worker, which passes it on.
+  while (at + labelBytesMin <= end && bytes[at] === seriesLabel) {
+    const low = bytes[at + 1] as number;
+    const nameStart = at + 4 + (low >> 7);
+    at = nameStart - 2 + (low < 0x80 ? low : (low & 0x7f) + ((bytes[at + 2] as number) << 7));
     const nameEnd = nameStart + (bytes[nameStart - 1] as number);
-    if (nameEnd + 2 >= labelEnd || bytes[nameStart - 2] !== labelName || bytes[nameEnd] !== labelValue)
-      continue;
-    labels.add(nameStart, nameEnd, nameEnd + 2 + ((bytes[nameEnd + 1] as number) >> 7), labelEnd);
+    if (nameEnd + 2 >= at || at > end) continue;
+    const isOfTarget = labels.add(nameStart, nameEnd, nameEnd + 2 + ((bytes[nameEnd + 1] as number) >> 7), at);
+    if (!isOfTarget || !needsTarget || !labels.hasTarget) continue;
+    const part = choice.ofTarget(labels.job, labels.instance);
+    if (part !== undefined) return part;
+    needsTarget = false;
   }
-  return choice.ofTarget(labels.job, labels.instance) ?? choice.ofSeries(labels);
+  return (needsTarget ? choice.ofTarget(labels.job, labels.instance) : undefined) ?? choice.ofSeries(labels);
 }

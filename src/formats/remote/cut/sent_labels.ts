@@ -86,19 +86,27 @@ export class SentLabels {
     this.instance.set(0, 0);
   }
 
-  /** In protobuf, a name never starts at byte 0. */
-  add(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): void {
+  get hasTarget(): boolean {
+    return this.job.end > 0 && this.instance.end > 0;
+  }
+
+  /** Returns whether the label is `job` or `instance`. */
+  add(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): boolean {
     const request = this.#request;
     const nameLength = nameEnd - nameStart;
-    if (nameLength === 3) {
-      if (request.getInt32(nameStart - 1, true) >>> 8 === jobWord) this.job.set(valueStart, valueEnd);
-    } else if (
+    // In protobuf, a name never starts at byte 0.
+    const isJob = nameLength === 3 && request.getInt32(nameStart - 1, true) >>> 8 === jobWord;
+    const isInstance =
       nameLength === 8 &&
       request.getInt32(nameStart, true) === instWord &&
-      request.getInt32(nameStart + 4, true) === anceWord
-    )
-      this.instance.set(valueStart, valueEnd);
-    if (this.count === labelsMax) return;
+      request.getInt32(nameStart + 4, true) === anceWord;
+    if (isJob) this.job.set(valueStart, valueEnd);
+    if (isInstance) this.instance.set(valueStart, valueEnd);
+    if (this.count < labelsMax) this.#push(nameStart, nameEnd, valueStart, valueEnd);
+    return isJob || isInstance;
+  }
+
+  #push(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): void {
     const ranges = this.#ranges;
     const at = 4 * this.count++;
     ranges[at] = nameStart;
