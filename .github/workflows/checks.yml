@@ -3,6 +3,8 @@ on:
   push:
     branches: [main]
   pull_request:
+  # The release workflow requires these checks.
+  workflow_call:
 permissions:
   contents: read
 concurrency:
@@ -42,6 +44,10 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
+      # For .ci/services.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: sudo git config --system safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v6
         with:
@@ -58,6 +64,12 @@ jobs:
           ref: 68fb2d5759b3a92c0bb2a1a13d4ef7ff5b06256d
           path: .cache/alertmanager
           sparse-checkout: config/testdata
+      - uses: actions/checkout@v6
+        with:
+          repository: prometheus-operator/kube-prometheus
+          ref: 4d719f1dea8853540b3823ab1fbe6be74a9953b3
+          path: .cache/kube-prometheus
+          sparse-checkout: manifests
       # As root, which can install the real programs and create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/${{ matrix.script }}
         env:
@@ -65,3 +77,4 @@ jobs:
           TORCHRING_REQUIRE_CONTAINERS: "yes"
           TORCHRING_PROMQLTEST_DIR: .cache/prometheus
           TORCHRING_CONFIG_CASES_DIR: .cache/prometheus:.cache/alertmanager
+          TORCHRING_KUBE_PROMETHEUS_DIR: .cache/kube-prometheus/manifests

@@ -6,6 +6,8 @@ on:
 permissions:
   contents: write
 jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
   packages:
     strategy:
       matrix:
@@ -26,7 +28,7 @@ jobs:
           path: dist/packages/torchring*
           if-no-files-found: error
   release:
-    needs: packages
+    needs: [checks, packages]
     runs-on: ubuntu-latest
     timeout-minutes: 90
     steps:

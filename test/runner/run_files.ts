@@ -20,9 +20,9 @@ import {
 } from './tiers.ts';
 
 const slowestShown = 15;
-/** `--no-skips` tolerates skips that installing software cannot fix: a missing privilege, or no IPv6. */
+/** `--no-skips` tolerates skips that installing software cannot fix: third-party cases, a missing privilege, or no IPv6. */
 const isUnavoidable = ({ test, reason }: FileResult['skips'][number]): boolean =>
-  /\b(mount|mounted|cgroup|namespaces?|root)\b/.test(reason) || test.includes('IPv6');
+  /^third-party cases:|\b(mount|mounted|cgroup|namespaces?|root)\b/.test(reason) || test.includes('IPv6');
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`);
 

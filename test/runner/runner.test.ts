@@ -102,6 +102,15 @@ test('each group of files is a job of .ci/full, and each job runs in the hosted 
   assert.deepEqual(workflow.match(/(?<=- full ).*/g), jobs);
 });
 
+test('the hosted workflow provides all third-party cases', () => {
+  const variables = globSync('test/**/*.test.ts').flatMap(
+    (file) => readFileSync(file, 'utf8').match(/(?<=third-party cases: set )TORCHRING_\w+/g) ?? [],
+  );
+  assert.notEqual(variables.length, 0);
+  const workflow = readFileSync('.github/workflows/checks.yml', 'utf8');
+  for (const variable of variables) assert.ok(workflow.includes(`${variable}: `), variable);
+});
+
 test('files that share a process keep their hooks and environment variables to themselves', () => {
   const first = `import { beforeEach } from 'node:test';
     globalThis.seen = [];
@@ -178,6 +187,7 @@ test('a skip fails the run only with --no-skips', () => {
     /Slowest files:\n.*0\.mjs\n\nSkipped 1 in .*0\.mjs\n {4}no peers\n.*\n\nℹ tests 2\nℹ pass 1\nℹ fail 0\nℹ skipped 1\n/,
   );
   assert.equal(run(bodies, '--no-skips').status, 1);
+  assert.equal(run(["test('a', { skip: 'third-party cases: set A' }, () => {});"], '--no-skips').status, 0);
 });
 
 test('a property test draws the same cases in every run, and others with --fresh-seeds', () => {

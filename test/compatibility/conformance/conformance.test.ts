@@ -30,7 +30,8 @@ test('all of our own cases pass: in the engine, at one node, and at five while o
 
 test("of Prometheus' scripts at least as many cases pass as ever before", async (t) => {
   const given = process.env['TORCHRING_PROMQLTEST_DIR'];
-  if (given === undefined) return t.skip('set TORCHRING_PROMQLTEST_DIR to a checkout of Prometheus');
+  if (given === undefined)
+    return t.skip('third-party cases: set TORCHRING_PROMQLTEST_DIR to a checkout of Prometheus');
   const directory = scriptDirectory(given);
   const floors = JSON.parse(await readFile(path.join(here, 'floors.json'), 'utf8')) as Record<string, number>;
   for (const [name, floor] of Object.entries(floors)) {

@@ -63,6 +63,10 @@ function isCheckoutOf(project: string, directory: string): boolean {
 
 for (const { kind, folder, project, testData, judge } of kinds) {
   test(`verdicts on ${folder} files are those of the real tool, with a line`, async (context) => {
+    if (directories.length === 0)
+      return context.skip(
+        'third-party cases: set TORCHRING_CONFIG_CASES_DIR to checkouts of Prometheus and Alertmanager',
+      );
     const recorded = directories.find((one) => existsSync(join(one, folder, 'VERDICTS.tsv')));
     const checkout = directories.find((one) => isCheckoutOf(project, one));
     let verdicts: Verdicts;

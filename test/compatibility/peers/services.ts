@@ -1,4 +1,4 @@
-/** Starts real servers through the script that TORCHRING_SERVICES_UP names. */
+/** Starts real servers through .ci/services, which downloads them. Tests use it only if TORCHRING_SERVICES_UP names it. */
 import { spawn } from 'node:child_process';
 import { existsSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,8 @@ import { skipWithoutPeers } from './programs.ts';
 
 export const servicesUp: string = process.env['TORCHRING_SERVICES_UP'] ?? '';
 export const skipWithoutServices: string | boolean =
-  skipWithoutPeers || (servicesUp === '' && 'TORCHRING_SERVICES_UP is not set');
+  skipWithoutPeers ||
+  (servicesUp === '' && 'the real servers are off: export TORCHRING_SERVICES_UP=$PWD/.ci/services');
 
 export interface Service {
   readonly url: string;

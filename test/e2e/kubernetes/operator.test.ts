@@ -116,7 +116,7 @@ test('a PrometheusServiceLevel runs in each namespace, and an invalid one is nam
 });
 
 test('all monitors and rules of kube-prometheus are accepted, and every rule is healthy', {
-  skip: !manifests && 'TORCHRING_KUBE_PROMETHEUS_DIR is not set',
+  skip: !manifests && "third-party cases: set TORCHRING_KUBE_PROMETHEUS_DIR to kube-prometheus' manifests",
 }, async (t) => {
   const all: { kind: string; spec: { groups?: object[] } }[] = readdirSync(manifests ?? '')
     .filter((name) => /-(serviceMonitor|prometheusRule)\w*\.yaml$/.test(name))

@@ -13,9 +13,9 @@ import { freePorts } from '../../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 import { type Cleanup, testDirectory } from '../../../harness/nodes.ts';
 import { realTool } from '../programs.ts';
+import { servicesUp } from '../services.ts';
 
 const torchring = fileURLToPath(new URL('../../../../bin/torchring', import.meta.url));
-export const servicesUp: string = process.env['TORCHRING_SERVICES_UP'] ?? '';
 
 /** Debian changes these defaults of the node exporter. */
 export const upstreamNodeFlags: readonly string[] = [

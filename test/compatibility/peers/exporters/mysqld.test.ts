@@ -3,21 +3,19 @@ import { appendFileSync, readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { createConnection } from 'mysql2/promise';
-import { skipWithoutPeers } from '../programs.ts';
+import { skipWithoutServices as skip } from '../services.ts';
 import {
   assertNoNewLint,
   assertRefuses,
   differences,
   listenOnLoopback,
   scrape,
-  servicesUp,
   startExporter,
   startMariaDb,
   startPair,
   writeFiles,
 } from './harness.ts';
 
-const skip = skipWithoutPeers || (servicesUp === '' && 'TORCHRING_SERVICES_UP is not set');
 const isCompared = (series: string): boolean => /^mysql_(?!.*query_response_time)/.test(series);
 const volatile =
   /duration|^mysql_global_status_(?!aborted_clients|commands_total.*(create|change|grant)|innodb_page_size)/;

@@ -8,11 +8,8 @@ import { endProcess } from '../../../../src/lib/base/testing/peer.ts';
 import { freePorts } from '../../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 import { type Cleanup, testDirectory } from '../../../harness/nodes.ts';
-import { skipWithoutPeers } from '../programs.ts';
+import { servicesUp, skipWithoutServices as skip } from '../services.ts';
 import { startSide } from './pair.ts';
-
-const servicesUp = process.env['TORCHRING_SERVICES_UP'] ?? '';
-const skip = skipWithoutPeers || (servicesUp === '' && 'TORCHRING_SERVICES_UP is not set');
 
 /** Mailpit requires STARTTLS and a login. Its API listens on the port after the SMTP port. */
 async function startMailServer(context: Cleanup): Promise<{ api: string; global: object }> {
