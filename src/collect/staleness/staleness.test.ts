@@ -175,11 +175,12 @@ test('a target without a predecessor costs two reads of one series, however long
   assert.deepEqual([world.reads, world.markers], [2, []]);
 });
 
-test('a removed target is marked an interval later, as of its next scrape, and leaves the list', async () => {
+test('a removed target is marked when Prometheus does, as of its next scrape, and leaves the list', async () => {
   const { world, lease } = await scrapedOnce(['a']);
   world.write({ ...own, __name__: 'h' }, new FloatHistogram({}), world.startMs);
   lease.close();
-  await world.scheduler.runFor(intervalMs - 1);
+  // The scrape was 4 s ago.
+  await world.scheduler.runFor(2.1 * intervalMs - 4_000 - 1);
   assert.deepEqual([world.markers, world.list.size], [[], 1]);
   await world.scheduler.runFor(1);
   assert.deepEqual(world.markers, ['a@10000', 'h@10000 histogram', `${heartbeat}@10000`]);

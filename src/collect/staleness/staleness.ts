@@ -77,6 +77,8 @@ const searchesAfterStart = { target: 2, rule: 1 } as const;
 const notStarted = Number.POSITIVE_INFINITY;
 /** Another writer that continues the series has its first run within one interval, and needs time for it. */
 const sharedGraceIntervals = 1.5;
+/** Prometheus writes a removed target's markers so long after its last scrape. Its alerts must end at the same evaluation. */
+const removedTargetIntervals = 2.1;
 /** Nodes load a changed rule file at different times. */
 const renameWaitMs = 90_000;
 
@@ -356,10 +358,13 @@ export class Staleness {
         async (search) => {
           if (!isEnded()) return undefined;
           const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
-          // The former owner has scraped once more, or its clock is ahead.
-          const earlyMs = (times?.at(-1) ?? 0) + intervalMs - search.nowMs;
+          const earlyMs = (times?.at(-1) ?? 0) + intervalMs * removedTargetIntervals - search.nowMs;
+          // The bound is for a former owner whose clock was ahead.
+          if (earlyMs > 0 && waitedMs < 3 * intervalMs) {
+            waitMs = Math.min(earlyMs, intervalMs);
+            return undefined;
+          }
           const { markers, isContinued } = await abandonedSeries(search, times);
-          if (earlyMs > 0 && waitedMs < 3 * intervalMs) waitMs = Math.min(earlyMs, intervalMs);
           const successorMs = writer.kind === 'rule' ? this.#rules?.successorIntervalMs(writer) : undefined;
           const isExpected = successorMs !== undefined && waitedMs < renameWaitMs + successorMs;
           if (isExpected && !isContinued && markers.refs.length > 0) waitMs = intervalMs;
