@@ -36,6 +36,12 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['test/simulation/nodes/scenarios/days/run.ts'],
     seedOption: '--first',
   },
+  'real-day': {
+    description:
+      'Such a day with real nodes, beside Prometheus and Alertmanager (--minutes, --seed, --kill, --join)',
+    program: ['test/compatibility/peers/real_day.ts'],
+    seedOption: '--seed',
+  },
   'alerting-simulation': {
     description: 'Notifications under faults in the simulator (--seeds, --first, --trace)',
     program: ['test/simulation/nodes/scenarios/alerts/alerting_run.ts'],

@@ -59,12 +59,3 @@ export function dueMs(
       if (fromMs <= due && timeMs < toMs + retryMs) due = Math.max(due, toMs + retryMs + flushMs);
   return due;
 }
-
-/** Whether the day explains a problem, by its code, or a warning, by its message. */
-export function isExplained({ events, jobs, receiverOutages }: Day, what: string, timeMs: number): boolean {
-  // The nodes of a test have no secret.
-  if (what === 'cluster_unauthenticated' || events.some(({ atMs }) => atMs <= timeMs)) return true;
-  if (/^notifications_failing$|^Notify|notification/i.test(what))
-    return receiverOutages.some(({ fromMs }) => fromMs <= timeMs);
-  return /^series_refused$|limit/.test(what) && jobs.some(({ seriesMax }) => seriesMax !== undefined);
-}

@@ -92,12 +92,14 @@ class DayDraw {
   constructor(options: DayOptions) {
     this.#options = options;
     this.#durationMs = options.minutes * minuteMs;
-    this.#chance = new Chance(options.seed, 'api');
+    this.#chance = new Chance(options.seed, 'events');
   }
 
   draw(): Day {
     const { seed, nodes, copies } = this.#options;
-    this.#api();
+    const events = this.#events();
+    this.#chance = new Chance(seed, 'api');
+    this.#api(events);
     const jobsOfFeatures = {
       flaky: () => this.#flaky(),
       slow: () => this.#slow(),
@@ -114,8 +116,9 @@ class DayDraw {
     }
     const chance = new Chance(seed, 'cluster');
     this.#chance = chance;
-    const [workers, shards] = [chance.oneOf([1, 1, 2]), chance.oneOf([4, 8])];
-    const events = this.#events();
+    const workers = chance.oneOf([1, 1, 2]);
+    // Enough for each worker to own one.
+    const shards = chance.oneOf([4, 8]) * workers;
     const outages = this.#spans([1, 6, 40]).map((span) => ({
       ...span,
       ...(chance.oneIn(2) && { retryAfterSeconds: chance.oneOf([5, 3_600]) }),
@@ -206,7 +209,7 @@ class DayDraw {
   }
 
   /** Every day has this job. One target is always down and one always has an incident, so its rules can be grouped. */
-  #api(): void {
+  #api(events: readonly NodeEvent[]): void {
     const chance = this.#chance;
     const sources = times(6, (i) => ({
       ...healthy,
@@ -219,6 +222,11 @@ class DayDraw {
       { ...healthy, instance: 'api-dead', failure: 'refused', outages: [always], incidents: [] },
       { ...healthy, instance: 'api-ill', failure: 'refused', outages: [], incidents: [incidentOf(always)] },
     );
+    // A target goes down for good soon after each event, so there is always an incident that must page.
+    for (const { kind, atMs } of events) {
+      const outages = [{ ...always, fromMs: atMs + this.#seconds(1, 20) }];
+      sources.push({ ...healthy, instance: `api-after-${kind}`, failure: 'refused', outages, incidents: [] });
+    }
     const rules = (['down', 'level', 'recent'] as const).map((kind) =>
       this.#rule('api', kind, { route: this.#route(chance.oneIn(2)) }),
     );

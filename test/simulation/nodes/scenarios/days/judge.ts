@@ -20,13 +20,17 @@ export interface StoredSeries {
 
 export interface Judged {
   readonly fleet: Fleet;
-  /** An instant query for a range vector, at a wall time. */
-  readonly query: (expr: string, atMs: number) => Promise<readonly StoredSeries[]>;
+  /** The result of `storedQuery`. */
+  readonly stored: readonly StoredSeries[];
   /** The longest that it takes to store a sample, or to start a scrape or a rule's query. */
   readonly raceMs: number;
   /** The pages come from the real Alertmanager. */
   readonly isAlertmanager?: boolean;
 }
+
+/** Selects what is compared, when run at `timeMs` of the day. */
+export const storedQuery = (timeMs: number): string =>
+  `{__name__=~"up|ALERTS|${evaluatedMetric}"}[${timeMs + 1}ms]`;
 
 export interface Verdict {
   /** At most one for each target and rule. */
@@ -60,31 +64,32 @@ class Judge {
     this.#exactUntilMs = Math.min(this.#endMs, ...this.#day.events.map(({ atMs }) => atMs - unjudgedMs));
   }
 
-  async verdict(): Promise<Verdict> {
+  verdict(): Verdict {
     const differences: (string | undefined)[] = [];
-    for (const job of this.#day.jobs) differences.push(...(await this.#judgeJob(job)));
-    for (const group of this.#day.groups) differences.push(...(await this.#judgeGroup(group)));
+    for (const job of this.#day.jobs) differences.push(...this.#judgeJob(job));
+    for (const group of this.#day.groups) differences.push(...this.#judgeGroup(group));
     return { differences: differences.filter((one) => one !== undefined), counts: this.#counts };
   }
 
   /** The day's samples, with times that count from its start. */
-  async #stored(
-    selector: string,
-  ): Promise<{ labels: StoredSeries['metric']; samples: [number, number][] }[]> {
-    const { query, fleet } = this.#judged;
-    const { durationMs } = this.#day;
-    const series = await query(`${selector}[${durationMs + 1}ms]`, fleet.startMs + durationMs);
-    return series.map(({ metric, values }) => ({
-      labels: metric,
-      samples: values.map(([seconds, value]) => [Math.round(seconds * 1000) - fleet.startMs, Number(value)]),
+  #stored(
+    metric: string,
+    label: string,
+    value: string,
+  ): { labels: StoredSeries['metric']; samples: [number, number][] }[] {
+    const { stored, fleet } = this.#judged;
+    const series = stored.filter((one) => one.metric['__name__'] === metric && one.metric[label] === value);
+    return series.map(({ metric: labels, values }) => ({
+      labels,
+      samples: values.map(([seconds, text]) => [Math.round(seconds * 1000) - fleet.startMs, Number(text)]),
     }));
   }
 
   // ---- Scrapes
 
-  async #judgeJob(job: Job): Promise<(string | undefined)[]> {
+  #judgeJob(job: Job): (string | undefined)[] {
     const { fleet, raceMs } = this.#judged;
-    const ups = await this.#stored(`up{job="${job.name}"}`);
+    const ups = this.#stored('up', 'job', job.name);
     const ofJob = new Map<string, Reading[]>();
     this.#readings.set(job.name, ofJob);
     return job.sources.map((source) => {
@@ -134,8 +139,8 @@ class Judge {
 
   // ---- Rules
 
-  async #judgeGroup(group: Group): Promise<(string | undefined)[]> {
-    const [series] = await this.#stored(`${evaluatedMetric}{group="${group.name}"}`);
+  #judgeGroup(group: Group): (string | undefined)[] {
+    const [series] = this.#stored(evaluatedMetric, 'group', group.name);
     const stored = new Map(series?.samples);
     const [firstMs = Number.POSITIVE_INFINITY] = stored.keys();
     if (firstMs > group.intervalMs + applyMs)
@@ -152,22 +157,18 @@ class Judge {
     }
     const differences: (string | undefined)[] = [];
     for (const rule of group.rules) {
-      const difference = await this.#ruleDifference(group, rule, evaluations);
+      const difference = this.#ruleDifference(group, rule, evaluations);
       differences.push(difference && `rule ${rule.name}: ${difference}`);
     }
     return differences;
   }
 
-  async #ruleDifference(
-    group: Group,
-    rule: Rule,
-    evaluations: readonly Evaluation[],
-  ): Promise<string | undefined> {
+  #ruleDifference(group: Group, rule: Rule, evaluations: readonly Evaluation[]): string | undefined {
     const { fleet, raceMs } = this.#judged;
     const delays = stateDelays(this.#day, group, rule);
     const exactUntilMs = Math.min(this.#day.durationMs, ...delays.map(({ fromMs }) => fromMs - unjudgedMs));
     const states = new Map<string, Map<number, State>>();
-    for (const { labels, samples } of await this.#stored(`ALERTS{alertname="${rule.name}"}`)) {
+    for (const { labels, samples } of this.#stored('ALERTS', 'alertname', rule.name)) {
       const own = states.get(alertKey(labels)) ?? new Map<number, State>();
       states.set(alertKey(labels), own);
       for (const [timeMs] of samples) own.set(timeMs, labels['alertstate'] as State);
@@ -182,7 +183,7 @@ class Judge {
         const [state, possible = ['inactive']] = [seen(key, timeMs), timelines.get(key)?.[i]];
         if (state === undefined) break;
         if (!possible.includes(state))
-          return `${key} is ${state} at ${at(timeMs)}, not ${possible.join(' or ')}`;
+          return `${key} is ${state} at ${at(timeMs)}, not ${possible.join(' or ')}${lastReadings(readings, key, timeMs)}`;
         if (state !== 'inactive') this.#counts.states++;
       }
 
@@ -321,6 +322,22 @@ function endingOf({ intervalMs }: Job, { listed }: Source, readings: readonly Re
   return [{ timeMs, sentMs: writtenMs, doneMs: writtenMs, levels: undefined, isEnding: true }];
 }
 
+/** The readings that explain an alert's state at this time, if it has one source. */
+function lastReadings(
+  readings: ReadonlyMap<string, readonly Reading[]>,
+  key: string,
+  timeMs: number,
+): string {
+  const [instance = '', id] = key.split('/');
+  const texts = (readings.get(instance) ?? [])
+    .filter((reading) => reading.timeMs <= timeMs)
+    .slice(-3)
+    .map(
+      (one) => `${'isEnding' in one ? 'removed' : (one.levels?.[Number(id)] ?? 'down')} at ${at(one.timeMs)}`,
+    );
+  return texts.length === 0 ? '' : ` (${texts.join(', ')})`;
+}
+
 const textsOf = (alerts: readonly SentAlert[]): string[] =>
   alerts.map(
     ({ key, startsAtMs, endsAtMs }) =>
@@ -340,4 +357,4 @@ function listDifference(expected: readonly string[], found: readonly string[]): 
   return expected.length === found.length ? undefined : `has ${found.length} entries, not ${expected.length}`;
 }
 
-export const judge = (judged: Judged): Promise<Verdict> => new Judge(judged).verdict();
+export const judge = (judged: Judged): Verdict => new Judge(judged).verdict();

@@ -45,6 +45,8 @@ const first = numberOf(isOne ? 'seed' : 'first') as number;
 const count = isOne ? 1 : (numberOf('seeds') as number);
 const differencesShown = isOne ? Number.POSITIVE_INFINITY : 5;
 
+const progressEvery = 10;
+
 let failed = 0;
 const totals = { scrapes: 0, states: 0, pages: 0 };
 for (let seed = first; seed < first + count; seed++) {
@@ -64,6 +66,8 @@ for (let seed = first; seed < first + count; seed++) {
   }));
   for (const what of ['scrapes', 'states', 'pages'] as const) totals[what] += counts?.[what] ?? 0;
   if (isOne) print([JSON.stringify(day), ...simulated.cluster.trace].join('\n'));
+  if (!isOne && (seed - first + 1) % progressEvery === 0)
+    process.stderr.write(`${seed - first + 1} of ${count} days\n`);
   if (differences.length === 0) continue;
   failed++;
   print([JSON.stringify(options), ...differences.slice(0, differencesShown)].join('\n  '));

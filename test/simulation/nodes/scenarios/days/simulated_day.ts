@@ -7,27 +7,27 @@ import type { ExchangeOptions, Reply } from '../../../../../src/lib/http/exchang
 import '../../../../../src/remote/index.ts';
 import { VirtualCluster } from '../../simulator/cluster.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
+import { Complaints, watchIntervalMs } from './complaints.ts';
 import { type Day, type NodeEvent, reloadTimes, secondMs } from './day.ts';
-import { isExplained } from './delays.ts';
 import { type AddressOf, alertmanagerFile, policyFile, ruleFile, scrapeSections } from './files.ts';
 import { Fleet } from './fleet.ts';
-import { judge, type StoredSeries, type Verdict } from './judge.ts';
+import { judge, type StoredSeries, storedQuery, type Verdict } from './judge.ts';
 
 const addressOf: AddressOf = (name) => `${name}.test:80`;
 /** A healthy network and disk. */
 const pace = { lateMs: 20, copyMs: 100, diskMs: 0 };
 /** A write or a query takes a few messages, each within `pace.lateMs`. */
 const raceMs = 200;
-/** For the cluster to elect its alert leader and commit its settings. */
-const settleMs = 20 * secondMs;
-const statusIntervalMs = 15 * secondMs;
+/** In the trace's time. By then the cluster has elected its alert leader and committed its settings. */
+const dayStartsMs = 30 * secondMs;
 
 export class SimulatedDay {
   readonly cluster: VirtualCluster;
   readonly fleet: Fleet;
   readonly #day: Day;
-  /** The first of each kind. */
-  readonly #complaints = new Map<string, string>();
+  readonly #complaints: Complaints;
+  /** Read before a node is killed that has the only replica of its shards. */
+  #storedBeforeLoss: readonly StoredSeries[] | undefined;
 
   constructor(day: Day) {
     const { seed, nodes, workers, shards, copies } = day;
@@ -38,9 +38,10 @@ export class SimulatedDay {
       policy: policyFile(day),
       hasRealNotifiers: true,
       hasRealScrapeClients: true,
-      onWarning: (nodeId, message) => this.#complain(message, `${nodeId} warns`),
+      onWarning: (nodeId, message) => this.#complaints.add(message, `a warning of ${nodeId}`),
     });
     this.fleet = new Fleet(day, this.cluster.world.clock, addressOf);
+    this.#complaints = new Complaints(this.fleet);
   }
 
   async run(): Promise<Verdict> {
@@ -57,9 +58,7 @@ export class SimulatedDay {
   async #run(): Promise<Verdict> {
     const { cluster, fleet } = this;
     await cluster.start();
-    await cluster.pause(settleMs);
-    // The day starts at a round time of the trace.
-    await cluster.pause(100 * secondMs - (cluster.world.clock.monotonicMs() % (100 * secondMs)));
+    await cluster.pause(dayStartsMs - cluster.world.clock.monotonicMs());
     fleet.startMs = cluster.world.clock.nowMs();
     cluster.note('====== the day starts');
     await Promise.all([
@@ -70,19 +69,13 @@ export class SimulatedDay {
     ]);
     // The last evaluations store their results.
     await fleet.waitUntil(this.#day.durationMs + 5 * secondMs);
-    const { differences, counts } = await judge({ fleet, raceMs, query: (...args) => this.#query(...args) });
-    return { counts, differences: [...cluster.faults, ...differences, ...this.#complaints.values()] };
+    const stored = this.#storedBeforeLoss ?? (await this.#readStored(this.#day.durationMs));
+    const { differences, counts } = judge({ fleet, raceMs, stored });
+    return { counts, differences: [...cluster.faults, ...differences, ...this.#complaints.all] };
   }
 
   #anyNode(): VirtualNode {
     return this.cluster.world.stream('clients').oneOf(this.cluster.nodes.filter(({ isReady }) => isReady));
-  }
-
-  /** `what` is a problem's code, or the message of a warning. */
-  #complain(what: string, details: string): void {
-    const { startMs, nowMs } = this.fleet;
-    if (startMs === 0 || isExplained(this.#day, what, nowMs) || this.#complaints.has(what)) return;
-    this.#complaints.set(what, `at ${(nowMs / 1000).toFixed(3)} s, ${details}: ${what}`);
   }
 
   async #reload(): Promise<void> {
@@ -97,32 +90,31 @@ export class SimulatedDay {
   /** Looks at the status and a dashboard now and then, as an operator does. */
   async #watch(): Promise<void> {
     const { cluster, fleet } = this;
-    const { version } = cluster.table;
-    for (let timeMs = statusIntervalMs; timeMs <= this.#day.durationMs; timeMs += statusIntervalMs) {
+    for (let timeMs = watchIntervalMs; timeMs <= this.#day.durationMs; timeMs += watchIntervalMs) {
       await fleet.waitUntil(timeMs);
-      if (cluster.table.version !== version) this.#complain('the shard table has changed', 'a move');
+      this.#complaints.noteTable(cluster.table.shards);
       try {
         const node = this.#anyNode();
         const { verdict } = await node.use(({ status }) => status.view());
-        for (const { code, reason } of verdict.problems) this.#complain(code, `the status says "${reason}"`);
+        for (const { code, reason } of verdict.problems) this.#complaints.add(code, reason);
         if ((await node.query('count(up)', cluster.world.clock.nowMs())) === undefined)
-          this.#complain('a query has warnings', node.id);
+          this.#complaints.add('a query has warnings', node.id);
       } catch (error) {
-        this.#complain('a request fails', `${error}`);
+        this.#complaints.add('a request fails', `${error}`);
       }
     }
   }
 
   async #write(body: Uint8Array): Promise<void> {
     const { cluster, fleet } = this;
-    while (fleet.nowMs < this.#day.durationMs + statusIntervalMs) {
+    while (fleet.nowMs < this.#day.durationMs + watchIntervalMs) {
       try {
         const { signal } = new AbortController();
         const response = await this.#anyNode().receive((remote) => remote.write(body.slice(), 1, signal, {}));
         if (response.status < 300) return;
-        this.#complain('a write fails', JSON.stringify(response));
+        this.#complaints.add('a write fails', JSON.stringify(response));
       } catch (error) {
-        this.#complain('a write fails', `${error}`);
+        this.#complaints.add('a write fails', `${error}`);
       }
       await cluster.pause(secondMs);
     }
@@ -132,6 +124,7 @@ export class SimulatedDay {
   async #disturb({ kind, atMs, node: index, downMs }: NodeEvent): Promise<void> {
     const { cluster } = this;
     await this.fleet.waitUntil(atMs);
+    if (kind === 'kill' && this.#day.copies === 1) this.#storedBeforeLoss = await this.#readStored(atMs);
     const node = kind === 'join' ? cluster.add('node') : (cluster.nodes[index] as VirtualNode);
     cluster.note(`====== ${kind} ${node.id}`);
     if (kind === 'kill') return node.kill();
@@ -139,10 +132,11 @@ export class SimulatedDay {
     await node.start();
   }
 
-  async #query(expr: string, atMs: number): Promise<readonly StoredSeries[]> {
+  async #readStored(timeMs: number): Promise<readonly StoredSeries[]> {
+    const [expr, atMs] = [storedQuery(timeMs), this.fleet.startMs + timeMs];
     const range = { startMs: atMs, endMs: atMs, stepMs: 1, instant: true };
     const { data, warnings = [] } = await this.#anyNode().answer(expr, range);
-    if (warnings.length > 0) this.#complain('a query has warnings', `${expr}: ${warnings}`);
+    if (warnings.length > 0) this.#complaints.add('a query has warnings', `${expr}: ${warnings}`);
     return (data as { result: StoredSeries[] }).result;
   }
 

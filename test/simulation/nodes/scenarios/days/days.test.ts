@@ -1,0 +1,34 @@
+/** Small days. `npm test -- --suite days` runs those that seeds draw. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type DayOptions, drawDay } from './draw_day.ts';
+import { SimulatedDay } from './simulated_day.ts';
+
+async function assertAsReference(options: DayOptions): Promise<void> {
+  const { differences, counts } = await new SimulatedDay(drawDay(options)).run();
+  assert.deepEqual(differences, []);
+  assert.ok(counts.scrapes > 0 && counts.states > 0 && counts.pages > 0, JSON.stringify(counts));
+}
+
+test('an ordinary day stores and pages exactly as the reference does', () =>
+  assertAsReference({
+    seed: 2,
+    minutes: 4,
+    nodes: 3,
+    copies: 2,
+    features: ['flaky', 'slow', 'rollout', 'sender', 'edits', 'failingReceiver'],
+    disturbances: [],
+  }));
+
+test('after the loss of the only replica, an hourly job delays no page beyond the lookback', () =>
+  assertAsReference({
+    seed: 5,
+    minutes: 10,
+    nodes: 3,
+    copies: 1,
+    features: ['hourly'],
+    disturbances: ['kill'],
+  }));
+
+test('at a series limit, an incident resolves and the next one pages', () =>
+  assertAsReference({ seed: 1, minutes: 10, nodes: 1, copies: 1, features: [], disturbances: ['limit'] }));
