@@ -62,7 +62,7 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
   const servers = [new Server(clients[0], clock), new Server(clients[1], clock)] as const;
   const states = await both(servers, readState);
   const statesReadMs = clock.monotonicMs();
-  const { scrapeMs: scrapeIntervalMs, evaluationMs } = usualIntervals(states[0]);
+  const { scrapeMs: scrapeIntervalMs, evaluationMs } = usualIntervals(states[0], options);
   const lagMs = scrapeIntervalMs + Math.max(scrapeIntervalMs, evaluationMs);
   const scrapedJobs = new Set(
     states.flatMap(({ targets }) => targets.map(({ labels }) => labels['job'] ?? '')),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseSelector } from '../../lib/promql/index.ts';
-import { compareStates, type State } from './state.ts';
+import { compareStates, type State, usualIntervals } from './state.ts';
 
 function state(health: string, query: string, alerts: Record<string, string>): State {
   const active = Object.entries(alerts).map(([job, state]) => ({
@@ -38,4 +38,15 @@ test('only differences that last and are not ignored count', () => {
     { subject: '{job="b"}', details: ['A: firing (active since 2026-01-01T00:00:00Z)', 'B: absent'] },
   ]);
   assert.equal(compareStates([a, later], setting).rules.differences[0]?.subject, 'g: Down');
+});
+
+test('an ignored job does not set the lag', () => {
+  const { targets, groups } = state('up', 'up', {});
+  const hourly = { labels: { job: 'hourly' }, health: 'up', lastError: '', scrapeInterval: '1h' };
+  const scrapeMs = (...ignored: string[]): number =>
+    usualIntervals(
+      { targets: [...targets, hourly], groups },
+      { ignored: ignored.map((one) => parseSelector(one)) },
+    ).scrapeMs;
+  assert.deepEqual([scrapeMs(), scrapeMs('{job="hourly"}')], [3_600_000, 15_000]);
 });

@@ -44,9 +44,13 @@ export async function readState(server: Server): Promise<State> {
 }
 
 /** The intervals that nine in ten targets and rule groups do not exceed: a rare slow job should not blur everything. */
-export function usualIntervals({ targets, groups }: State): { scrapeMs: number; evaluationMs: number } {
-  const usual = (all: number[]): number | undefined =>
-    all.sort((a, b) => a - b)[Math.floor(all.length * 0.9)];
+export function usualIntervals(
+  { targets: all, groups }: State,
+  setting: Pick<Setting, 'ignored'>,
+): { scrapeMs: number; evaluationMs: number } {
+  const targets = all.filter(({ labels }) => !isIgnored(setting, labelsOf(labels)));
+  const usual = (intervals: number[]): number | undefined =>
+    intervals.sort((a, b) => a - b)[Math.floor(intervals.length * 0.9)];
   return {
     scrapeMs: usual(targets.map(({ scrapeInterval }) => parseDuration(scrapeInterval ?? '1m'))) ?? 60_000,
     evaluationMs: usual(groups.map(({ interval }) => interval * 1000)) ?? 0,
