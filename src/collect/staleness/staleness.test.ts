@@ -187,6 +187,14 @@ test('a removed target is marked when Prometheus does, as of its next scrape, an
   assert.equal(world.list.size, 0);
 });
 
+test('a target that was scraped here until its removal is marked although reads are incomplete', async () => {
+  const { world, lease } = await scrapedOnce(['a']);
+  world.hidden = 'of another shard';
+  lease.close();
+  await world.scheduler.runFor(2.1 * intervalMs);
+  assert.deepEqual(world.markers, ['a@10000', `${heartbeat}@10000`]);
+});
+
 test('markers wait for a complete read, since the missing part may have newer samples', async () => {
   const { world } = await scrapedOnce(['live', 'ended']);
   world.takeOver();

@@ -72,6 +72,13 @@ interface Running {
   firstMs: number | undefined;
 }
 
+interface Ending {
+  readonly isLocal?: boolean;
+  readonly hasVanished?: boolean;
+  /** The last scrape, if this worker has scraped the target until its removal. An incomplete read then hides no later one. */
+  readonly scrapedMs?: number | undefined;
+}
+
 /** A target's former owner may still be scraping it during the first run. */
 const searchesAfterStart = { target: 2, rule: 1 } as const;
 const notStarted = Number.POSITIVE_INFINITY;
@@ -171,7 +178,7 @@ export class Staleness {
       const isKnown = writer.kind === 'rule' ? !this.isConfigPartial : this.hasAllTargets(writer.job, shard);
       if (!isKnown) continue;
       if (writer.kind === 'target') this.onVanished(writer);
-      this.#end(writer, shard, false, true);
+      this.#end(writer, shard, { hasVanished: true });
     }
     if (foreign.length > 0) this.#lists.remove(shard, foreign).catch(() => undefined);
   }
@@ -224,7 +231,8 @@ export class Staleness {
     const writer = listed ?? describe();
     // No node has scraped it. Discovery may withdraw thousands of such targets at once.
     if (writer.kind === 'target' && !isLocal && listed === undefined && running.firstMs === undefined) return;
-    this.#end(writer, shard, isLocal, listed !== undefined);
+    const scrapedMs = writer.kind === 'target' && !writer.isShared ? instance.lastMs : undefined;
+    this.#end(writer, shard, { isLocal, hasVanished: listed !== undefined, scrapedMs });
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
@@ -275,7 +283,7 @@ export class Staleness {
     const running = this.#running.get(id);
     const writer = describe();
     if (running !== undefined) expectLeftovers(running);
-    else if (this.#lists.owns(shard)) this.#end(writer, shard, false);
+    else if (this.#lists.owns(shard)) this.#end(writer, shard, {});
     else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
   }
 
@@ -294,7 +302,7 @@ export class Staleness {
     );
   }
 
-  #end(writer: Writer, shard: number, isLocal: boolean, hasVanished = false): void {
+  #end(writer: Writer, shard: number, { isLocal = false, hasVanished = false, scrapedMs }: Ending): void {
     const { id } = writer;
     const isEnded = (): boolean =>
       (isLocal || (this.#lists.owns(shard) && this.#belongsTo(writer, shard))) &&
@@ -307,7 +315,7 @@ export class Staleness {
       const endMs = Math.floor(clock.nowMs());
       const mayFollowOutage =
         hasVanished && clock.monotonicMs() < (this.#configuredSinceMs ?? 0) + lookbackMs;
-      await this.#markAbandoned(writer, isEnded, ending.signal);
+      await this.#markAbandoned(writer, isEnded, scrapedMs, ending.signal);
       if (writer.kind === 'rule' && mayFollowOutage)
         await this.#markExpired(writer, endMs - writer.queryOffsetMs, isEnded, ending.signal);
       if (!ending.signal.aborted && !isLocal && isEnded()) await this.#lists.remove(shard, [id]);
@@ -343,12 +351,22 @@ export class Staleness {
   }
 
   /** Rejects when aborted. */
-  async #markAbandoned(writer: Writer, isEnded: () => boolean, signal: AbortSignal): Promise<void> {
+  async #markAbandoned(
+    writer: Writer,
+    isEnded: () => boolean,
+    scrapedMs: number | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { clock } = this.#deps;
     const { intervalMs } = writer;
     const startMs = clock.monotonicMs();
     const isShared = writer.kind === 'rule' || writer.isShared;
+    const untilDueMs = (lastMs = 0): number =>
+      Math.floor(lastMs + intervalMs * removedTargetIntervals - clock.nowMs());
     let waitMs: number | undefined = intervalMs * (isShared ? sharedGraceIntervals : 1);
+    // The clock may have been set back since the scrape.
+    if (scrapedMs !== undefined)
+      waitMs = Math.max(waitMs, Math.min(untilDueMs(scrapedMs), removedTargetIntervals * intervalMs));
     while (waitMs !== undefined) {
       await delay(clock, waitMs, signal);
       waitMs = undefined;
@@ -356,9 +374,11 @@ export class Staleness {
       await this.#jobs.run(
         writer,
         async (search) => {
+          // An attempt is repeated after an incomplete read.
+          waitMs = undefined;
           if (!isEnded()) return undefined;
           const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
-          const earlyMs = (times?.at(-1) ?? 0) + intervalMs * removedTargetIntervals - search.nowMs;
+          const earlyMs = untilDueMs(times?.at(-1));
           // The bound is for a former owner whose clock was ahead.
           if (earlyMs > 0 && waitedMs < 3 * intervalMs) {
             waitMs = Math.min(earlyMs, intervalMs);
@@ -368,7 +388,7 @@ export class Staleness {
           const successorMs = writer.kind === 'rule' ? this.#rules?.successorIntervalMs(writer) : undefined;
           const isExpected = successorMs !== undefined && waitedMs < renameWaitMs + successorMs;
           if (isExpected && !isContinued && markers.refs.length > 0) waitMs = intervalMs;
-          return waitMs === undefined ? markers : undefined;
+          return waitMs === undefined ? { ...markers, isProven: scrapedMs !== undefined } : undefined;
         },
         signal,
       );
