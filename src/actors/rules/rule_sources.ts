@@ -1,6 +1,7 @@
 /** The reads and writes of a worker's rule groups. Queries are coordinated, and results routed, by the worker itself. */
 
 import {
+  AlertMemory,
   type BatchQueryFunc,
   type Confinement,
   PartialDataError,
@@ -76,6 +77,9 @@ export class RuleSources {
   readonly #accounting: QueryAccounting;
   readonly #table: TableCheck;
   readonly #disks: FullDisks;
+  readonly #alertMemory = new AlertMemory((bytes) =>
+    this.#deps.engine.memoryFor({ isEssential: true })(bytes),
+  );
   #options: Pick<RuleOptions, 'queryConcurrencyMax' | 'hasQueryLog'> = {
     queryConcurrencyMax: 0,
     hasQueryLog: false,
@@ -119,6 +123,7 @@ export class RuleSources {
     | 'append'
     | 'readSeries'
     | 'beginCharge'
+    | 'alertMemory'
     | 'holdReason'
     | 'missingSamples'
   > {
@@ -152,6 +157,7 @@ export class RuleSources {
         return { refused: readable, skipped };
       },
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),
+      alertMemory: this.#alertMemory,
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
       append: (batch) => this.#append(batch, writes === undefined ? 'rule' : 'generated'),

@@ -28,6 +28,9 @@ export interface Alert {
   mayBeOlder?: true;
 }
 
+/** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
+export const alertBytes = 2048;
+
 export function pendingAlert(labels: Labels, value: number, activeAtMs: number): Alert {
   return {
     labels,

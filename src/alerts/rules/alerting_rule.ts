@@ -14,7 +14,14 @@ import {
   TemplateStruct,
   type TemplateValue,
 } from '../../lib/template/index.ts';
-import { type Alert, type AlertState, needsSending, pendingAlert, resolvedRetentionMs } from './alert.ts';
+import {
+  type Alert,
+  type AlertState,
+  alertBytes,
+  needsSending,
+  pendingAlert,
+  resolvedRetentionMs,
+} from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { AlertMemoryError, DuplicateAlertLabelsError, RuleLimitError } from './errors.ts';
@@ -30,8 +37,6 @@ export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 
 /** The limit on expanded template text per alert in a replay. */
 const alertCharactersMax = 1 << 20;
-/** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
-const alertBytes = 2048;
 
 /** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];

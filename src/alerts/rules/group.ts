@@ -8,6 +8,7 @@ import { type Clock, errorText, type Logger, predecessors } from '../../lib/base
 import type { KnownGap } from '../../lib/model/index.ts';
 import { isHeartbeat } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
+import type { AlertMemory } from './alert_memory.ts';
 import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
@@ -70,6 +71,8 @@ export interface RuleGroupDeps
   readonly sendAlerts: AlertSink;
   /** The reason why rules of this type lack recent samples although their queries are complete, if any. */
   readonly holdReason?: (type: Rule['type']) => string | undefined;
+  /** Without it large rules do not take each other into account. */
+  readonly alertMemory?: AlertMemory;
   /** Without it nothing is restored. */
   readonly readSeries?: SeriesReader;
   /** Without it missed steps stay empty. */
@@ -337,27 +340,44 @@ export class RuleGroup {
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
     if (this.#large.isRunning(rule)) return metrics?.deferred.inc({ rule_group: this.key });
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
-    const beganMs = clock.nowMs();
-    const response = this.#query(index, rule, batched?.answer, step);
-    const results = await response.then(
-      ({ vector }) => vector.length,
-      () => 0,
-    );
-    const evaluate = (own: Step): Promise<void> => {
-      rule.status.lastEvaluationMs = beganMs;
-      metrics?.evaluations.inc({ rule_group: this.key });
-      const wasFailing = rule.status.health === 'err';
-      return this.#apply({ index, rule, wasFailing, samples: [], durationMs: 0 }, response, startMs, own);
+    const wasFailing = rule.status.health === 'err';
+    const run: RuleRun = {
+      index,
+      rule,
+      wasFailing,
+      startMs,
+      beganMs: clock.nowMs(),
+      samples: [],
+      durationMs: 0,
     };
+    const response = this.#query(index, rule, batched?.answer, step);
+    const results = (await response.catch(() => undefined))?.vector.length ?? 0;
     // A small result ends the storm, so it need not wait for the rest to end.
-    const isResting = results > smallAlertsMax && this.#large.isResting(rule);
-    rule.status.isResting = isResting;
-    if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax) return evaluate(step);
-    if (isResting) metrics?.deferred.inc({ rule_group: this.key });
-    await this.#runLarge(rule, step, isResting ? async (own) => this.#renew(rule, own) : evaluate);
+    rule.status.isResting = results > smallAlertsMax && this.#large.isResting(rule);
+    if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax)
+      return this.#apply(run, response, step);
+    if (!rule.status.isResting)
+      return this.#runLarge(rule, step, (own) => this.#applyLarge(run, response, own));
+    metrics?.deferred.inc({ rule_group: this.key });
+    return this.#runLarge(rule, step, async (own) => this.#renew(rule, own));
   }
 
-  /** Gives the work a step of its own, which may outlast the group's. */
+  async #applyLarge(run: RuleRun, response: Promise<QueryResponse>, step: Step): Promise<void> {
+    let release: (() => void) | undefined;
+    const admitted = response.then((result) => {
+      if (result.vector.length > smallAlertsMax)
+        release = this.#deps.alertMemory?.claim(result.vector.length);
+      return result;
+    });
+    try {
+      await this.#apply(run, admitted, step);
+      await this.#writeResults(step);
+    } finally {
+      release?.();
+    }
+  }
+
+  /** Gives the work a step of its own, which may outlast the group's. The work stores its results. */
   async #runLarge(rule: AlertingRule, step: Step, work: (own: Step) => Promise<void>): Promise<void> {
     // The rule's templates may read them.
     await this.#writeResults(step);
@@ -365,7 +385,6 @@ export class RuleGroup {
     const sent = this.#large.run(rule, step.signal, async (signal) => {
       const own: Step = { ...step, signal, sends: [], unwritten: [], samplesWritten: 0 };
       await work(own);
-      await this.#writeResults(own);
       step.samplesWritten += own.samplesWritten;
       stored.resolve();
       await Promise.all(own.sends);
@@ -394,10 +413,12 @@ export class RuleGroup {
   }
 
   /** Rejects only when aborted. */
-  async #apply(run: RuleRun, response: Promise<QueryResponse>, startMs: number, step: Step): Promise<void> {
-    const { clock } = this.#deps;
-    const { rule } = run;
+  async #apply(run: RuleRun, response: Promise<QueryResponse>, step: Step): Promise<void> {
+    const { clock, metrics } = this.#deps;
+    const { rule, startMs } = run;
     const { slotMs, signal } = step;
+    rule.status.lastEvaluationMs = run.beganMs;
+    metrics?.evaluations.inc({ rule_group: this.key });
     try {
       run.samples = await rule.evaluate(this.#ruleContext(rule, response, step));
       // The rule may read its own earlier steps.

@@ -1,5 +1,6 @@
 export type { Alert, AlertState } from './alert.ts';
 export { pendingAlert, resolvedRetentionMs } from './alert.ts';
+export { AlertMemory } from './alert_memory.ts';
 export {
   AlertingRule,
   alertNameLabel,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { delay, Registry } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
+import { AlertMemory } from './alert_memory.ts';
 import type { RuleGroup, RuleGroupDeps } from './group.ts';
 import { createRuleMetrics } from './metrics.ts';
 import { ruleProblems } from './problems.ts';
@@ -145,6 +146,26 @@ test('a rule whose alerts do not fit fails by name, starts none of them, and ren
   assert.deepEqual(storm.firing('Storm'), ['0: 4000']);
   assert.equal(storm.firing('Small').length, 9);
   assert.match(storm.status, /^rules_failing: Rule "Storm" .* 2000 alerts do not fit in memory/);
+});
+
+test('storms that begin together share the free memory, and leave room for a smaller rule', async () => {
+  // Room for 5,000 alerts of 2 KiB.
+  const alertMemory = new AlertMemory((bytes) => assert.ok(bytes <= 5_000 * 2048, 'no memory'));
+  const stored = Promise.withResolvers<void>();
+  const append: RuleGroupDeps['append'] = async ({ refs }) =>
+    refs.length > 1_000 ? stored.promise : undefined;
+  const storms = [3_000, 3_000, 1_500].map((series) =>
+    Object.assign(new Storm({ alertMemory, append }), { series, postMs: 0 }),
+  );
+  const runs = storms.map((storm) => storm.run(1));
+  await new Promise(setImmediate);
+  const firing = (): number[] => storms.map(({ group }) => firingIn(group).length);
+  assert.deepEqual(firing(), [3_000, 0, 1_500]);
+  assert.match(storms[1]?.group.rules[0]?.status.lastError ?? '', /3000 alerts do not fit in memory/);
+  stored.resolve();
+  await Promise.all(runs);
+  await storms[1]?.run(1);
+  assert.deepEqual(firing(), [3_000, 3_000, 1_500]);
 });
 
 test('a reload stops the posts of the replaced rule, and its successor sends the rest', async () => {

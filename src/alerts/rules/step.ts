@@ -19,6 +19,9 @@ export interface RuleRun {
   readonly index: number;
   readonly rule: Rule;
   readonly wasFailing: boolean;
+  /** When its query began, on the monotonic clock and on the wall clock. */
+  readonly startMs: number;
+  readonly beganMs: number;
   samples: readonly VectorSample[];
   durationMs: number;
 }

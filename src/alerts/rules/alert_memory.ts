@@ -1,0 +1,28 @@
+/** Admits the large evaluations of a worker. Memory is measured, so rules that begin together would each find room that only one has. */
+import { errorText } from '../../lib/base/index.ts';
+import { alertBytes } from './alert.ts';
+import { AlertMemoryError } from './errors.ts';
+
+export class AlertMemory {
+  readonly #require: (bytes: number) => void;
+  readonly #claims = new Set<{ readonly alerts: number }>();
+
+  /** `require` throws unless so many bytes are free. */
+  constructor(require: (bytes: number) => void) {
+    this.#require = require;
+  }
+
+  /** Throws AlertMemoryError. Call the result when the alerts are stored, and so have taken their memory. */
+  claim(alerts: number): () => void {
+    // Each other claim counts at most as much as this one, so that a storm does not fail a smaller rule.
+    const all = [...this.#claims].reduce((sum, other) => sum + Math.min(other.alerts, alerts), alerts);
+    try {
+      this.#require(all * alertBytes);
+    } catch (error) {
+      throw new AlertMemoryError(alerts, errorText(error));
+    }
+    const claim = { alerts };
+    this.#claims.add(claim);
+    return () => this.#claims.delete(claim);
+  }
+}
