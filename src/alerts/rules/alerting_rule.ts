@@ -165,6 +165,7 @@ export class AlertingRule {
     const { timeMs, signal } = context;
     const response = await context.query(this.config.expr, timeMs - context.queryOffsetMs, signal);
     const sinceMs = this.hold.admit(response, context);
+    this.hold.discountKeptTime(this.#active.values(), timeMs);
     const found = await this.#foundAlerts(response.vector, context);
     const ending = this.alerts.filter(
       (alert) =>

@@ -491,6 +491,7 @@ export class RuleGroup {
     const isHeld = error instanceof PartialDataError || error instanceof RuleSuspendedError;
     (isHeld ? metrics?.held : metrics?.evaluationFailures)?.inc({ rule_group: this.key });
     if (rule instanceof AlertingRule) {
+      if (error instanceof PartialDataError) rule.hold.keptMs += this.schedule.intervalMs;
       if (!isHeld) rule.hold.effect = undefined;
       if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
       if (isHeld || error instanceof AlertMemoryError) this.#renew(rule, step);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Registry } from '../../lib/base/index.ts';
 import { Labels, Matcher, MatchType } from '../../lib/model/index.ts';
 import type { RuleGroupConfig } from './config.ts';
+import { PartialDataError } from './errors.ts';
 import type { RuleGroup, RuleGroupDeps } from './group.ts';
 import { createRuleMetrics } from './metrics.ts';
 import { ruleProblems } from './problems.ts';
@@ -45,7 +46,11 @@ class Scene extends RuleWorld {
   }
 
   /** The first letter of the rule's state after each of its next evaluations, which all have this result. */
-  async states(group: RuleGroup, count: number, result: VectorSample[] | QueryResponse): Promise<string> {
+  async states(
+    group: RuleGroup,
+    count: number,
+    result: VectorSample[] | QueryResponse | Error,
+  ): Promise<string> {
     this.answers.set('up == 0', result);
     let letters = '';
     while (letters.length < count) {
@@ -102,6 +107,16 @@ test('a skipped scrape does not keep an alert pending', async () => {
   states += await scene.states(group, 2, []);
   states += await scene.states(group, 1, down);
   assert.equal(states, 'ppppiip');
+});
+
+test('the time for which a rule is held does not count towards `for`', async () => {
+  for (const held of [incomplete, new PartialDataError(['a disk is full'])]) {
+    const scene = new Scene();
+    const group = scene.groupOf({}, { forMs: 3 * minute });
+    assert.equal(await scene.states(group, 2, down), 'pp');
+    assert.equal(await scene.states(group, 3, held), 'ppp');
+    assert.equal(await scene.states(group, 3, down), 'pff');
+  }
 });
 
 test('an unreadable shard, the skipped scrapes after it and a reload share the five minutes', async () => {

@@ -28,6 +28,8 @@ const lasts = (sinceMs: number, { timeMs, holdAgeMaxMs = Number.POSITIVE_INFINIT
 export class Hold {
   /** The first of the evaluations in a row whose results were incomplete. */
   incompleteSinceMs: number | undefined;
+  /** For how long the rule has kept its state since its last evaluation. */
+  keptMs = 0;
   /** What missing data did to the last evaluation. */
   effect: HoldEffect | undefined;
 
@@ -40,6 +42,14 @@ export class Hold {
     this.effect = { kind: lasts(sinceMs, context) ? 'kept' : 'evaluated', warnings };
     if (this.effect.kind === 'kept') throw new PartialDataError(warnings);
     return sinceMs;
+  }
+
+  /** Nobody saw whether the condition held meanwhile. If that time counted, two brief failures around it would fire an alert. */
+  discountKeptTime(alerts: Iterable<Alert>, timeMs: number): void {
+    if (this.keptMs === 0) return;
+    for (const alert of alerts)
+      if (alert.state === 'pending') alert.activeAtMs = Math.min(timeMs, alert.activeAtMs + this.keptMs);
+    this.keptMs = 0;
   }
 
   /** Of the firing alerts that this evaluation would resolve, returns those that keep firing. */
