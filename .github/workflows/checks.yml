@@ -18,6 +18,8 @@ jobs:
         script:
           - run
           - full seeds
+          - full days
+          - full real-day
           - full models
           - full mutations
           - full simulations

@@ -16,6 +16,8 @@ jobs:
           - slow
           - simulation
           - nodes
+          - days
+          - real-day
           - sick
           - alerting-simulation
           - mutations

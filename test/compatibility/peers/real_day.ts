@@ -162,14 +162,15 @@ async function startTorchring(context: Cleanup, day: Day): Promise<[Side, () => 
   const { fleet } = side;
   const flags = [`--alertmanager.config.file=${await side.listen(context)}`];
   const config = side.file('prometheus.yml', '{}');
-  const nodes = await startCluster(context, day.nodes, config, flags);
+  const founders = await startCluster(context, day.nodes, config, flags);
+  const nodes = [...founders];
   await nodes[0]?.replicated(day.nodes);
   side.servers = nodes;
 
   const disturb = async ({ kind, atMs }: NodeEvent): Promise<void> => {
     await fleet.waitUntil(atMs);
     if (kind === 'join') {
-      const node = await startJoiner(context, nodes, config, flags);
+      const node = await startJoiner(context, founders, config, flags);
       nodes.push(node);
       // The files may have changed while it started.
       await node.post('/-/reload');

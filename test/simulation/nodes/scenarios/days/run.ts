@@ -51,12 +51,15 @@ let failed = 0;
 const totals = { scrapes: 0, states: 0, pages: 0 };
 for (let seed = first; seed < first + count; seed++) {
   const drawn = drawOptions(seed, values.size === undefined ? undefined : values.size === 'large');
+  const disturbed = chosen(disturbances, drawn.disturbances);
+  const stopsNode = disturbed.includes('kill') || disturbed.includes('restart');
   const options = {
     ...drawn,
+    nodes: stopsNode ? Math.max(3, drawn.nodes) : drawn.nodes,
     copies: numberOf('copies') ?? drawn.copies,
     minutes: numberOf('minutes') ?? drawn.minutes,
     features: chosen(features, drawn.features),
-    disturbances: chosen(disturbances, drawn.disturbances),
+    disturbances: disturbed,
   };
   const day = drawDay(options);
   const simulated = new SimulatedDay(day);
