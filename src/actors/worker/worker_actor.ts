@@ -4,7 +4,6 @@
  * senders retry or respond with 503.
  */
 
-import { replayRules } from '../../alerts/replay/index.ts';
 import type { Staleness } from '../../collect/staleness/index.ts';
 import { errorText, type Logger, type NodeClock, Problems, type Registry } from '../../lib/base/index.ts';
 import type { ActorContext, ActorProps, Behavior } from '../../lib/runtime/index.ts';
@@ -182,9 +181,11 @@ export function handleWorkerCalls(parts: WorkerParts): void {
   calls.handle(largeTargetsCall, () => largeTargets(parts));
   calls.handle(seriesQuotasCall, ({ grants }) => [limiter.report(grants)]);
   calls.handle(seriesGroupsCall, () => limiter.groups());
-  handleRead(parts, replayCall, async (spec, signal) =>
-    replayRules(spec, { ...rules.configured, queries, clock, signal }),
-  );
+  handleRead(parts, replayCall, async (spec, signal) => {
+    // A preview needs the Alertmanager and the YAML parser, which a worker otherwise does not load.
+    const { replayRules } = await import('../../alerts/replay/index.ts');
+    return replayRules(spec, { ...rules.configured, queries, clock, signal });
+  });
 }
 
 export function workerProps(parts: WorkerParts): ActorProps<WorkerMessage> {
