@@ -41,12 +41,14 @@ export function handlePeerCalls({ calls, cluster, workers, moves, clock }: Clust
   const turns = new BalancingTurns({
     clock,
     cpuShareOf: (shard) => {
+      // Starved nodes have nothing to spare, however little of their cores they get.
+      if (cluster.health.isShortOfCpu) return 1;
       const reports = sizeReportsIn(cluster.raft.keyed('size').entries());
       return highestCpuShare(reports, cluster.shards.table()?.shards[shard]?.inSync ?? []);
     },
   });
   calls.handle(takeTurnCall, (shard) => turns.take(shard));
-  calls.handle(noteTurnCall, ({ shard, isLast }) => turns.note(shard, isLast));
+  calls.handle(noteTurnCall, ({ shard, bytes, isLast }) => turns.note(shard, bytes, isLast));
   calls.handle(foundDataCall, ({ fromMs, ...found }) => cluster.shards.reportData(found, fromMs));
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
     if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))

@@ -13,9 +13,11 @@ const silenceMsMax = 5_000;
 /** From this share of its cores on, a node counts as having none to spare, as in `cluster capacity`. */
 const cpuShareFull = 0.7;
 /** Transfers get this share of the time even then, so that a node that was added for relief brings it. */
-const timeShareMin = 0.1;
+const timeShareMin = 0.05;
 /** A longer transfer is mostly block files, which take little CPU. */
 const pauseMsMax = 30_000;
+/** A smaller shard costs about as much as one write, so it needs no pause. */
+const pausedBytesMin = 64 << 10;
 
 interface Deps {
   readonly clock: Clock;
@@ -31,7 +33,13 @@ interface Waiting {
 
 type State =
   | { readonly name: 'free' | 'pausing' }
-  | { readonly name: 'receiving'; readonly shard: number; readonly sinceMs: number; silence: Timer };
+  | {
+      readonly name: 'receiving';
+      readonly shard: number;
+      readonly sinceMs: number;
+      bytes: number;
+      silence: Timer;
+    };
 
 export class BalancingTurns {
   readonly #deps: Deps;
@@ -54,17 +62,19 @@ export class BalancingTurns {
   }
 
   /** A message of the shard's transfer has been handled. `isLast`: it has completed the transfer, or failed. */
-  note(shard: number, isLast: boolean): void {
+  note(shard: number, bytes: number, isLast: boolean): void {
     const { clock, cpuShareOf } = this.#deps;
     const state = this.#state;
     if (state.name !== 'receiving' || state.shard !== shard) return;
     state.silence.cancel();
+    state.bytes += bytes;
     if (!isLast) {
       state.silence = this.#passOnAfter(silenceMsMax);
       return;
     }
     this.#state = { name: 'pausing' };
-    this.#passOnAfter(pauseAfter(clock.monotonicMs() - state.sinceMs, cpuShareOf(shard)));
+    const transferMs = clock.monotonicMs() - state.sinceMs;
+    this.#passOnAfter(state.bytes < pausedBytesMin ? 0 : pauseAfter(transferMs, cpuShareOf(shard)));
   }
 
   #passOnAfter(delayMs: number): Timer {
@@ -76,7 +86,13 @@ export class BalancingTurns {
     this.#state = { name: 'free' };
     if (next === undefined) return;
     const sinceMs = this.#deps.clock.monotonicMs();
-    this.#state = { name: 'receiving', shard: next.shard, sinceMs, silence: this.#passOnAfter(silenceMsMax) };
+    this.#state = {
+      name: 'receiving',
+      shard: next.shard,
+      sinceMs,
+      bytes: 0,
+      silence: this.#passOnAfter(silenceMsMax),
+    };
     next.timeout.cancel();
     next.answer(true);
   }

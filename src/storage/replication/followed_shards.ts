@@ -62,7 +62,7 @@ export class FollowedShards {
       const lane = laneOf(shard, frames);
       const followed = payload.length <= atOnceBytesMax ? this.#follow(shard, lane, frames) : undefined;
       const stored = (followed ?? this.#takeAll(shard, lane, frames)).then((status) => {
-        if (this.#inTurn.has(shard)) this.#noteTurn(shard, endsTransfer(frames, status));
+        if (this.#inTurn.has(shard)) this.#noteTurn(shard, frames, endsTransfer(frames, status));
         if (statuses.set(shard, status).size === byShard.size) resolve();
       });
       storing.push({ shard, lane, stored });
@@ -107,15 +107,17 @@ export class FollowedShards {
     this.#inTurn.add(probe.shard);
     const result = await this.#compare(probe, splits);
     // The transfer was refused, or this replica hands off first.
-    if (result === undefined || result.isAhead) this.#noteTurn(probe.shard, true);
+    if (result === undefined || result.isAhead) this.#noteTurn(probe.shard, [], true);
     return result;
   }
 
   /** If this is lost, the turn ends after a silence. */
-  #noteTurn(shard: number, isLast: boolean): void {
+  #noteTurn(shard: number, frames: readonly ReplicaFrame[], isLast: boolean): void {
+    const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0);
     const { control } = this.#deps;
     if (isLast) this.#inTurn.delete(shard);
-    if (control !== undefined) callThread(control, noteTurnCall, { shard, isLast }).catch(() => undefined);
+    if (control !== undefined)
+      callThread(control, noteTurnCall, { shard, bytes, isLast }).catch(() => undefined);
   }
 
   async #compare(probe: Probe, splits: number): Promise<ProbeResult | undefined> {
