@@ -12,8 +12,8 @@ export class AlertMemory {
     this.#require = require;
   }
 
-  /** Throws AlertMemoryError. Call the result when the alerts are stored, and so have taken their memory. */
-  claim(alerts: number): () => void {
+  /** Throws AlertMemoryError. The claim ends when the alerts are stored, and so have taken their memory. */
+  claim(alerts: number, stored: Promise<void>): void {
     // Each other claim counts at most as much as this one, so that a storm does not fail a smaller rule.
     const all = [...this.#claims].reduce((sum, other) => sum + Math.min(other.alerts, alerts), alerts);
     try {
@@ -23,6 +23,6 @@ export class AlertMemory {
     }
     const claim = { alerts };
     this.#claims.add(claim);
-    return () => this.#claims.delete(claim);
+    void stored.then(() => this.#claims.delete(claim));
   }
 }

@@ -205,7 +205,7 @@ test('an incomplete result holds the state: nothing resolves, nothing is written
 
 test('with partial_data: evaluate, an incomplete result is evaluated like a complete one', async () => {
   const world = new RuleWorld();
-  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]), { partialData: 'evaluate' });
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })], { partialData: 'evaluate' }));
   world.answers.set('up == 0', down);
   await world.at(group, minute);
   world.answers.set('up == 0', { vector: [], incomplete: true, warnings: [] });

@@ -3,7 +3,14 @@
  * expression returns. Its state is also written as series: `ALERTS{alertstate}` = 1 and `ALERTS_FOR_STATE` =
  * when it became active, in seconds, from which a restarted rule restores how long it has been pending.
  */
-import { type Clock, errorText, forEachPaced, Pace, type ReadBudget } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  errorText,
+  forEachPaced,
+  Pace,
+  type ReadBudget,
+} from '../../lib/base/index.ts';
 import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CompiledTemplate,
@@ -27,16 +34,15 @@ import type { Confine } from './confinement.ts';
 import { AlertMemoryError, DuplicateAlertLabelsError, RuleLimitError } from './errors.ts';
 import { Hold, type HoldContext } from './hold.ts';
 import { RuleStatus } from './rule_status.ts';
-import { TemplateBudget } from './template_budget.ts';
-import type { QueryFunc, VectorSample } from './types.ts';
+import type { QueryFunc, QueryResponse, VectorSample } from './types.ts';
 
 export const alertNameLabel = 'alertname';
 const alertStateLabel = 'alertstate';
 export const alertsMetric = 'ALERTS';
 export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 
-/** The limit on expanded template text per alert in a replay. */
-const alertCharactersMax = 1 << 20;
+/** For the expanded templates of one alert in a replay, which has no memory accounting. */
+const replayedBytesMax = 2 << 20;
 
 /** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -46,8 +52,6 @@ export interface AlertingRuleOptions {
   readonly groupLabels: Readonly<Record<string, string>>;
   readonly externalLabels: Labels;
   readonly externalUrl: string;
-  /** See TemplateBudget. Default: no limit. */
-  readonly charactersMax?: number | undefined;
   readonly confine?: Confine | undefined;
 }
 
@@ -56,6 +60,8 @@ export interface EvaluationContext extends HoldContext {
   /** 0: none. */
   readonly limit: number;
   readonly query: QueryFunc;
+  /** The result of the rule's own query, if the caller has run it. */
+  readonly response?: QueryResponse;
   readonly clock: Clock;
   readonly signal: AbortSignal;
   /** A replay has no schedule to keep, so it gets no priority over other work. */
@@ -75,8 +81,14 @@ interface ExpandableText {
 
 type Expand = (text: ExpandableText) => Promise<string>;
 
-const textBytesOf = ({ labels, annotations }: Alert): number =>
-  2 * Object.values(annotations).reduce((sum, text) => sum + text.length, labels.key().length);
+function replayedCharge(): ReadBudget['charge'] {
+  let totalBytes = 0;
+  return (bytes) => {
+    totalBytes += bytes;
+    if (totalBytes > replayedBytesMax)
+      throw new CodedError('rule_limit', 'the labels of an alert exceed 2 MiB');
+  };
+}
 
 function compileText(rule: string, name: string, text: string): ExpandableText {
   const templateName = `__alert_${rule}`;
@@ -94,6 +106,9 @@ function compileText(rule: string, name: string, text: string): ExpandableText {
     };
   }
 }
+
+export const responseOf = async (expr: string, context: EvaluationContext): Promise<QueryResponse> =>
+  context.response ?? context.query(expr, context.timeMs - context.queryOffsetMs, context.signal);
 
 export class AlertingRule {
   readonly type = 'alerting';
@@ -163,7 +178,7 @@ export class AlertingRule {
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const { timeMs, signal } = context;
-    const response = await context.query(this.config.expr, timeMs - context.queryOffsetMs, signal);
+    const response = await responseOf(this.config.expr, context);
     const sinceMs = this.hold.admit(response, context);
     this.hold.discountKeptTime(this.#active.values(), timeMs);
     const found = await this.#foundAlerts(response.vector, context);
@@ -221,10 +236,7 @@ export class AlertingRule {
   ): Promise<Map<string, Alert>> {
     const found = new Map<string, Alert>();
     if (vector.length === 0) return found;
-    const { charactersMax } = this.#options;
-    const budget = charactersMax
-      ? new TemplateBudget(charactersMax, new Pace(context.clock, context.signal, true))
-      : undefined;
+    const pace = new Pace(context.clock, context.signal, true);
     const charge = context.beginCharge?.();
     const reserve = (bytes: number): void => {
       try {
@@ -237,40 +249,40 @@ export class AlertingRule {
     reserve(vector.length * alertBytes);
     const functions = this.#functionsFor(context);
     await forEachPaced(vector, context, async (sample) => {
-      const expand = this.#expander(sample, context, functions);
-      const alert = pendingAlert(await this.#labels(sample, expand, budget), sample.value, context.timeMs);
+      const expand = this.#expander(sample, context, pace, reserve, functions);
+      const alert = pendingAlert(await this.#labels(sample, expand), sample.value, context.timeMs);
       if (found.has(alert.labels.key())) throw new DuplicateAlertLabelsError();
-      alert.annotations = await this.#annotations(expand, budget);
-      reserve(textBytesOf(alert));
+      alert.annotations = await this.#annotations(expand);
+      reserve(2 * alert.labels.key().length);
       found.set(alert.labels.key(), alert);
     });
     return found;
   }
 
   labelsOf(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Labels> {
-    return this.#labels(
-      sample,
-      this.#expander(sample, context),
-      new TemplateBudget(alertCharactersMax, pace),
-    );
+    return this.#labels(sample, this.#expander(sample, context, pace, replayedCharge()));
   }
 
   annotationsOf(sample: VectorSample, context: EvaluationContext, pace: Pace): Promise<Alert['annotations']> {
-    return this.#annotations(this.#expander(sample, context), new TemplateBudget(alertCharactersMax, pace));
+    const expand = this.#expander(sample, context, pace, replayedCharge());
+    return this.#annotations((text) =>
+      expand(text).catch(() => {
+        context.signal.throwIfAborted();
+        return "<error expanding template: the rule's annotations are too large>";
+      }),
+    );
   }
 
-  async #labels(sample: VectorSample, expand: Expand, budget?: TemplateBudget): Promise<Labels> {
+  async #labels(sample: VectorSample, expand: Expand): Promise<Labels> {
     const builder = new LabelsBuilder(sample.labels).delete(metricNameLabel);
-    for (const text of this.#labelTexts)
-      builder.set(text.name, await (budget?.label(() => expand(text)) ?? expand(text)));
+    for (const text of this.#labelTexts) builder.set(text.name, await expand(text));
     const labels = builder.set(alertNameLabel, this.name).labels();
     return this.#options.confine?.(labels) ?? labels;
   }
 
-  async #annotations(expand: Expand, budget?: TemplateBudget): Promise<Alert['annotations']> {
+  async #annotations(expand: Expand): Promise<Alert['annotations']> {
     const annotations: [string, string][] = [];
-    for (const text of this.#annotationTexts)
-      annotations.push([text.name, await (budget?.annotation(() => expand(text)) ?? expand(text))]);
+    for (const text of this.#annotationTexts) annotations.push([text.name, await expand(text)]);
     // Assignment would treat a name like __proto__ specially.
     return Object.fromEntries(annotations);
   }
@@ -283,9 +295,12 @@ export class AlertingRule {
     });
   }
 
+  /** A rule may have any number of templates, so each one is paced and charged. */
   #expander(
     sample: VectorSample,
     context: EvaluationContext,
+    pace: Pace,
+    charge: ReadBudget['charge'],
     functions = this.#functionsFor(context),
   ): Expand {
     const { externalLabels, externalUrl } = this.#options;
@@ -303,7 +318,7 @@ export class AlertingRule {
       externalURL: externalUrl,
       value: sample.value,
     };
-    return async (text) => {
+    const expand: Expand = async (text) => {
       if (text.template === undefined) {
         context.noteExpansion?.(false);
         return `<error expanding template: ${text.compileError}>`;
@@ -317,6 +332,12 @@ export class AlertingRule {
         context.noteExpansion?.(false);
         return `<error expanding template: error executing template ${text.template.name}: ${errorText(error)}>`;
       }
+    };
+    return async (text) => {
+      await pace.pauseIfDue();
+      const expanded = await expand(text);
+      charge(2 * expanded.length);
+      return expanded;
     };
   }
 

@@ -9,7 +9,7 @@ import type { KnownGap } from '../../lib/model/index.ts';
 import { isHeartbeat } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
 import type { AlertMemory } from './alert_memory.ts';
-import { AlertingRule, type EvaluationContext } from './alerting_rule.ts';
+import { AlertingRule, type EvaluationContext, responseOf } from './alerting_rule.ts';
 import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
 import { AlertMemoryError, PartialDataError, RuleSuspendedError } from './errors.ts';
@@ -30,7 +30,6 @@ import type { SharedGroupState } from './shared_state.ts';
 import type { RuleRun, Step } from './step.ts';
 import { StepGaps } from './step_gaps.ts';
 import type { StepInputs } from './step_inputs.ts';
-import { groupCharactersMax } from './template_budget.ts';
 import type {
   AlertSink,
   Appender,
@@ -48,7 +47,6 @@ export interface RuleGroupOptions {
   readonly defaultIntervalMs: number;
   readonly defaultQueryOffsetMs: number;
   readonly resendDelayMs: number;
-  readonly partialData: PartialDataPolicy;
   readonly outgoing: OutgoingOptions;
   readonly restore: RestoreOptions;
 }
@@ -130,14 +128,10 @@ export class RuleGroup {
     this.#restorePending = deps.readSeries !== undefined;
     const { externalLabels, externalUrl } = options.outgoing;
     const ofGroup = { groupLabels: config.labels, confine: confiner(config.confinement) };
-    const charactersMax =
-      config.namespace === undefined
-        ? undefined
-        : groupCharactersMax / config.rules.filter(({ alert }) => alert !== '').length;
     this.rules = config.rules.map((rule) =>
       rule.alert === ''
         ? new RecordingRule({ config: rule, ...ofGroup })
-        : new AlertingRule({ config: rule, ...ofGroup, charactersMax, externalLabels, externalUrl }),
+        : new AlertingRule({ config: rule, ...ofGroup, externalLabels, externalUrl }),
     );
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#writer = new ResultWriter(deps.append, deps.clock);
@@ -198,16 +192,9 @@ export class RuleGroup {
     signal: AbortSignal,
   ): Promise<VectorSample[] | undefined> {
     const context = this.#context(slotMs, signal);
-    let lacksPast = false;
-    const samples = await rule.evaluate({
-      ...context,
-      query: async (...args) => {
-        const answer = await context.query(...args);
-        lacksPast = answer.lacksPast === true;
-        return answer;
-      },
-    });
-    return lacksPast ? undefined : samples;
+    const response = await responseOf(rule.config.expr, context);
+    const samples = await rule.evaluate({ ...context, response });
+    return response.lacksPast === true ? undefined : samples;
   }
 
   /** Loads the saved alerts if the group has just arrived on this node. */
@@ -251,13 +238,13 @@ export class RuleGroup {
 
   /** For how long the group has failed to finish an evaluation within its interval. */
   get overdueMs(): number {
-    const nowMs = this.#deps.clock.monotonicMs();
-    return Math.max(this.#large.overdueMs, nowMs - (this.#busySinceMs ?? nowMs) - this.schedule.intervalMs);
+    if (this.#busySinceMs === undefined) return 0;
+    return Math.max(0, this.#deps.clock.monotonicMs() - this.#busySinceMs - this.schedule.intervalMs);
   }
 
   /** The slot to evaluate next; due at once when it is not in the future. */
   nextSlotMs(nowMs: number): number {
-    return nextSlot(this.schedule, this.#lastSlotMs, nowMs).slotMs;
+    return nextSlot(this.schedule, this.#lastSlotMs, nowMs);
   }
 
   /** Shifts the schedule and the alerts after a wall clock step, by whole intervals so that slots keep their phase. */
@@ -335,63 +322,45 @@ export class RuleGroup {
   }
 
   async #evaluateRule(index: number, rule: Rule, step: Step): Promise<void> {
-    const { clock, metrics } = this.#deps;
+    const { clock } = this.#deps;
     const { slotMs, signal, round } = step;
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
-    if (this.#large.isRunning(rule)) return metrics?.deferred.inc({ rule_group: this.key });
+    if (this.#large.isRunning(rule)) return this.#defer(rule);
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     const wasFailing = rule.status.health === 'err';
-    const run: RuleRun = {
-      index,
-      rule,
-      wasFailing,
-      startMs,
-      beganMs: clock.nowMs(),
-      samples: [],
-      durationMs: 0,
-    };
+    const run: RuleRun = { index, rule, wasFailing, startMs, samples: [], durationMs: 0 };
     const response = this.#query(index, rule, batched?.answer, step);
     const results = (await response.catch(() => undefined))?.vector.length ?? 0;
-    // A small result ends the storm, so it need not wait for the rest to end.
-    rule.status.isResting = results > smallAlertsMax && this.#large.isResting(rule);
     if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax)
       return this.#apply(run, response, step);
-    if (!rule.status.isResting)
-      return this.#runLarge(rule, step, (own) => this.#applyLarge(run, response, own));
-    metrics?.deferred.inc({ rule_group: this.key });
+    // A small result ends the storm, so it need not wait for the rest to end.
+    if (results <= smallAlertsMax || !this.#large.isResting(rule))
+      return this.#runLarge(rule, step, (own) => this.#apply(run, response, own));
+    this.#defer(rule);
     return this.#runLarge(rule, step, async (own) => this.#renew(rule, own));
   }
 
-  async #applyLarge(run: RuleRun, response: Promise<QueryResponse>, step: Step): Promise<void> {
-    let release: (() => void) | undefined;
-    const admitted = response.then((result) => {
-      if (result.vector.length > smallAlertsMax)
-        release = this.#deps.alertMemory?.claim(result.vector.length);
-      return result;
-    });
-    try {
-      await this.#apply(run, admitted, step);
-      await this.#writeResults(step);
-    } finally {
-      release?.();
-    }
+  #defer(rule: Rule): void {
+    rule.status.isDeferred = true;
+    this.#deps.metrics?.deferred.inc({ rule_group: this.key });
   }
 
-  /** Gives the work a step of its own, which may outlast the group's. The work stores its results. */
+  /** Gives the work a step of its own, which may outlast the group's. */
   async #runLarge(rule: AlertingRule, step: Step, work: (own: Step) => Promise<void>): Promise<void> {
     // The rule's templates may read them.
     await this.#writeResults(step);
-    const stored = Promise.withResolvers<void>();
+    const { promise: stored, resolve } = Promise.withResolvers<void>();
     const sent = this.#large.run(rule, step.signal, async (signal) => {
-      const own: Step = { ...step, signal, sends: [], unwritten: [], samplesWritten: 0 };
-      await work(own);
+      const own: Step = { ...step, signal, stored, sends: [], unwritten: [], samplesWritten: 0 };
+      await work(own)
+        .then(() => this.#writeResults(own))
+        .finally(resolve);
       step.samplesWritten += own.samplesWritten;
-      stored.resolve();
       await Promise.all(own.sends);
     });
     step.sends.push(this.#large.wait(sent, step.startMs));
     // Later rules may read its ALERTS.
-    await this.#large.wait(Promise.race([stored.promise, sent]), step.startMs);
+    await this.#large.wait(stored, step.startMs);
   }
 
   /** Rejects if the rule must not evaluate this slot. */
@@ -413,13 +382,17 @@ export class RuleGroup {
   }
 
   /** Rejects only when aborted. */
-  async #apply(run: RuleRun, response: Promise<QueryResponse>, step: Step): Promise<void> {
+  async #apply(run: RuleRun, pending: Promise<QueryResponse>, step: Step): Promise<void> {
     const { clock, metrics } = this.#deps;
     const { rule, startMs } = run;
     const { slotMs, signal } = step;
-    rule.status.lastEvaluationMs = run.beganMs;
+    rule.status.isDeferred = false;
+    rule.status.lastEvaluationMs = clock.nowMs() - Math.round(clock.monotonicMs() - startMs);
     metrics?.evaluations.inc({ rule_group: this.key });
     try {
+      const response = await pending;
+      const { length } = response.vector;
+      if (step.stored && length > smallAlertsMax) this.#deps.alertMemory?.claim(length, step.stored);
       run.samples = await rule.evaluate(this.#ruleContext(rule, response, step));
       // The rule may read its own earlier steps.
       if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
@@ -511,27 +484,19 @@ export class RuleGroup {
     this.#deps.metrics?.evaluationDuration.observe(durationMs / 1000);
   }
 
-  /** The first query of an evaluation is the rule's own. Later ones come from its templates, and may read any earlier result. */
-  #ruleContext(rule: Rule, response: Promise<QueryResponse>, step: Step): EvaluationContext {
-    const { slotMs, signal } = step;
-    const context = this.#context(slotMs, signal);
-    let isFirst = true;
+  #ruleContext(rule: Rule, response: QueryResponse, step: Step): EvaluationContext {
+    const context = this.#context(step.slotMs, step.signal);
     return {
       ...context,
+      response,
       lackingInputs: (alerts) => this.#lackingInputs(rule, alerts, step),
-      query: async (expr, timeMs, querySignal) => {
-        if (isFirst) {
-          isFirst = false;
-          return response;
-        }
-        await this.#writeResults(step);
-        return context.query(expr, timeMs, querySignal);
-      },
+      // The queries of templates may read any earlier result.
+      query: (...args) => this.#writeResults(step).then(() => context.query(...args)),
     };
   }
 
   get #partialData(): PartialDataPolicy {
-    return this.config.partialData ?? this.#options.partialData;
+    return this.config.partialData ?? 'hold';
   }
 
   async #lackingInputs(

@@ -122,13 +122,6 @@ test('a rule whose alerts take longer than its interval rests and renews them, w
   assert.deepEqual([firingIn(storm.group), storm.status], [['0'], ''], 'a small result ends the rest');
 });
 
-test('a rule that has been busy with its alerts for a minute is reported', async () => {
-  const storm = new Storm();
-  storm.postMs = minute;
-  await storm.run(7);
-  assert.match(storm.status, /^rules_slow: Rule group "group"/);
-});
-
 test('a large rule that keeps up is evaluated at every interval', async () => {
   const storm = new Storm();
   storm.postMs = 2_000;
@@ -178,4 +171,19 @@ test('a reload stops the posts of the replaced rule, and its successor sends the
   assert.deepEqual(storm.firing('Storm'), ['0: 2000']);
   await storm.world.at(next, intervalMs);
   assert.equal(storm.world.sent.length, 2_000);
+});
+
+test('the alerts of a group from the rules API are limited by memory alone', async () => {
+  const world = new RuleWorld();
+  const texts = { labels: { note: 'x'.repeat(1_000) }, annotations: { summary: 'y'.repeat(1_000) } };
+  const others = Array.from({ length: 99 }, (_, i) => ruleConfig({ alert: `Other${i}`, expr: 'none' }));
+  const group = world.group(
+    groupConfig([ruleConfig({ alert: 'Down', ...texts }), ...others], { namespace: 'n' }),
+  );
+  world.answers.set('up == 0', seriesOf(1_000));
+  await world.at(group, minute);
+  assert.equal(
+    world.sent.filter(({ annotations }) => annotations['summary']?.length === 1_000).length,
+    1_000,
+  );
 });

@@ -16,8 +16,8 @@ const restMaxMs = 5 * 60_000;
 export class LargeRules {
   readonly #clock: Clock;
   readonly #intervalMs: number;
-  /** The times of both are on the monotonic clock. */
-  readonly #running = new Map<Rule, { readonly startMs: number; readonly control: AbortController }>();
+  readonly #running = new Map<Rule, AbortController>();
+  /** On the monotonic clock. */
   readonly #restUntilMs = new Map<Rule, number>();
 
   constructor(clock: Clock, intervalMs: number) {
@@ -27,12 +27,6 @@ export class LargeRules {
 
   isRunning(rule: Rule): boolean {
     return this.#running.has(rule);
-  }
-
-  /** For how long some rule has been running beyond the interval. */
-  get overdueMs(): number {
-    const dueMs = [...this.#running.values()].map(({ startMs }) => startMs + this.#intervalMs);
-    return Math.max(0, this.#clock.monotonicMs() - Math.min(...dueMs));
   }
 
   isResting(rule: Rule): boolean {
@@ -47,7 +41,7 @@ export class LargeRules {
   ): Promise<void> {
     const [startMs, wasResting] = [this.#clock.monotonicMs(), this.isResting(rule)];
     const control = new AbortController();
-    this.#running.set(rule, { startMs, control });
+    this.#running.set(rule, control);
     await work(AbortSignal.any([signal, control.signal])).catch(() => undefined);
     this.#running.delete(rule);
     const tookMs = this.#clock.monotonicMs() - startMs;
@@ -67,6 +61,6 @@ export class LargeRules {
 
   /** For when the rules' alerts are replaced, or passed on. */
   abort(): void {
-    for (const { control } of this.#running.values()) control.abort();
+    for (const control of this.#running.values()) control.abort();
   }
 }

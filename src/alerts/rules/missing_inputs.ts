@@ -68,24 +68,27 @@ async function selectorsOf(
   return selectors;
 }
 
+/** The last sample since `fromMs` of each series. Undefined if the read fails. */
+function readNewest(
+  matchers: readonly Matcher[],
+  fromMs: number,
+  { clock, signal }: Evaluation,
+  { readSeries }: MissingInputs,
+) {
+  const read = readSeries(matchers, Math.floor(fromMs), Math.ceil(clock.nowMs()), signal, readBytesMax, true);
+  return read.then(({ series }) => series).catch(() => undefined);
+}
+
 /** Omits series that now have a sample at or after the refused one, for example after a retry. */
 async function stillMissing(
   refused: readonly RefusedSample[],
-  { clock, signal }: Evaluation,
-  { readSeries }: MissingInputs,
-): Promise<readonly RefusedSample[]> {
+  evaluation: Evaluation,
+  inputs: MissingInputs,
+) {
   if (refused.length === 0) return refused;
-  const fromMs = refused.reduce((min, { timeMs }) => Math.min(min, timeMs), clock.nowMs());
+  const fromMs = refused.reduce((min, { timeMs }) => Math.min(min, timeMs), evaluation.clock.nowMs());
   const matchers = matchersCovering(refused.map(({ labels }) => labels));
-  const { series } = await readSeries(
-    matchers,
-    fromMs - 1,
-    Math.ceil(clock.nowMs()),
-    signal,
-    readBytesMax,
-  ).catch(() => ({
-    series: [],
-  }));
+  const series = (await readNewest(matchers, fromMs - 1, evaluation, inputs)) ?? [];
   const newest = new Map(series.map(({ labels, timestamps }) => [labels.key(), timestamps.at(-1)]));
   return refused.filter(({ labels, timeMs }) => (newest.get(labels.key()) ?? -Infinity) < timeMs);
 }
@@ -95,7 +98,7 @@ async function skippedSeries(
   selector: readonly Matcher[],
   skipped: readonly SkippedTargets[],
   evaluation: Evaluation,
-  { readSeries }: MissingInputs,
+  inputs: MissingInputs,
 ): Promise<Labels[]> {
   const admits = (job: string): boolean => selector.every((one) => one.name !== 'job' || one.matches(job));
   const selected = skipped.filter(({ jobs }) => jobs?.some(admits) !== false);
@@ -103,17 +106,13 @@ async function skippedSeries(
   const matchers = selected.every(({ jobs }) => jobs !== undefined)
     ? [...selector, Matcher.oneOf('job', new Set(selected.flatMap(({ jobs = [] }) => jobs)))]
     : selector;
-  const fromMs = Math.floor(Math.min(...selected.map((one) => one.fromMs)));
-  const toMs = Math.ceil(evaluation.clock.nowMs());
-  const read = await readSeries(matchers, fromMs, toMs, evaluation.signal, readBytesMax, true).catch(
-    () => undefined,
-  );
+  const read = await readNewest(matchers, Math.min(...selected.map((one) => one.fromMs)), evaluation, inputs);
   // After a failed read, every skipped target counts as an input, so that no alert resolves by mistake.
   if (read === undefined)
     return selected.flatMap(({ jobs = [''], instance }) => jobs.map((job) => targetOf(job, instance)));
   const byInstance = Map.groupBy(selected, ({ instance }) => instance);
   const missing = new Map<string, Labels>();
-  await forEachPaced(read.series, evaluation, (series) => {
+  await forEachPaced(read, evaluation, (series) => {
     const newestMs = series.timestamps.at(-1);
     if (newestMs === undefined || isStaleAt(series, series.timestamps.length - 1)) return;
     const [job, instance] = [series.labels.get('job'), series.labels.get('instance')];

@@ -57,6 +57,5 @@ test('a rule pauses while it resumes thousands of alerts after a move', async ()
   const times = { timeMs: hourMs, slotMs: hourMs, intervalMs: 60_000 };
   await resumeRule(rule, { ...defaultRestoreOptions, ...times, readSeries, clock, signal });
   assert.equal(rule.inheritedActiveAtMs?.size, instances.length);
-  // The first step needs no pace.
-  assert.equal(pauses.length, 3);
+  assert.equal(pauses.length, 4);
 });

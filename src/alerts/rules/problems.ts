@@ -16,7 +16,7 @@ export function ruleProblems(groups: readonly RuleGroup[]): Problem[] {
   return [
     ...problemOf('rules_failing', groups.flatMap(failingRules)),
     ...problemOf('rules_lack_data', groups.flatMap(heldRules)),
-    ...problemOf('rules_slow', [...groups.flatMap(slowGroup), ...groups.flatMap(restingRules)]),
+    ...problemOf('rules_slow', [...groups.flatMap(slowGroup), ...groups.flatMap(deferredRules)]),
   ];
 }
 
@@ -63,10 +63,10 @@ function slowGroup(group: RuleGroup): Finding[] {
   return [[subject, overrun(group), 'recorded series have gaps, and alerts are late or may expire']];
 }
 
-function restingRules(group: RuleGroup): Finding[] {
+function deferredRules(group: RuleGroup): Finding[] {
   const detail =
     'it has too many alerts, and runs less often. Aggregate them, and move changing values such as $value from labels to annotations';
   return group.rules
-    .filter(({ status }) => status.isResting)
+    .filter(({ status }) => status.isDeferred)
     .map((rule) => [nameOf(rule, group), overrun(group), detail]);
 }

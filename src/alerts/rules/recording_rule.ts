@@ -8,7 +8,7 @@ import {
   labelCache,
   metricNameLabel,
 } from '../../lib/model/index.ts';
-import type { EvaluationContext } from './alerting_rule.ts';
+import { type EvaluationContext, responseOf } from './alerting_rule.ts';
 import type { RuleConfig, RuleGroupConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { DuplicateRecordingLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
@@ -52,8 +52,7 @@ export class RecordingRule {
 
   /** Throws when the result is incomplete, has duplicate labels or exceeds the limit: then nothing is recorded. */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
-    const timeMs = context.timeMs - context.queryOffsetMs;
-    const { vector, incomplete, warnings } = await context.query(this.config.expr, timeMs, context.signal);
+    const { vector, incomplete, warnings } = await responseOf(this.config.expr, context);
     if (incomplete && context.partialData === 'hold') throw new PartialDataError(warnings);
     const seen = new LabelsIndex();
     const samples: VectorSample[] = [];

@@ -3,8 +3,7 @@
  * value says since when the alert was active, its time when the server was last alive. The time it was down
  * doesn't count, and nothing fires before a grace period, in which scrapes can still clear the alert.
  */
-import type { Clock } from '../../lib/base/index.ts';
-import { forEachPaced } from '../../lib/base/index.ts';
+import { type Clock, forEachPaced } from '../../lib/base/index.ts';
 import {
   isStaleNaN,
   Matcher,
@@ -43,18 +42,36 @@ export function stateMatchers(rule: AlertingRule): Matcher[] {
   return matchers;
 }
 
-/** The new activation time; undefined when the alert wasn't active. */
+interface Recorded {
+  readonly activeAtMs: number;
+  readonly ageMs: number;
+}
+
+/** The alerts that were active at their last sample, by label set. */
+export async function recordedAlerts(
+  series: readonly SeriesColumns[],
+  timeMs: number,
+  pacing: Parameters<typeof forEachPaced>[1],
+): Promise<Map<string, Recorded>> {
+  const recorded = new Map<string, Recorded>();
+  await forEachPaced(series, pacing, ({ labels, timestamps, values }) => {
+    const last = timestamps.length - 1;
+    if (last < 0 || isStaleNaN(values, last)) return;
+    const [activeAtMs, ageMs] = [(values[last] as number) * 1000, timeMs - (timestamps[last] as number)];
+    recorded.set(labels.withoutMetricName().key(), { activeAtMs, ageMs });
+  });
+  return recorded;
+}
+
+/** The new activation time; undefined when the recorded one is invalid. */
 function restoredActiveAtMs(
-  series: SeriesColumns,
+  { activeAtMs, ageMs }: Recorded,
   forMs: number,
   nowMs: number,
   gracePeriodMs: number,
 ): number | undefined {
-  const last = series.timestamps.length - 1;
-  if (last < 0 || isStaleNaN(series.values, last)) return undefined;
-  const lastMs = series.timestamps[last] as number;
+  const lastMs = Math.round(nowMs - ageMs);
   const downAtMs = Math.floor(lastMs / 1000) * 1000;
-  const activeAtMs = (series.values[last] as number) * 1000;
   // Anyone may write samples of that name, and an invalid time would break the API views.
   if (!(activeAtMs >= 0 && activeAtMs <= lastMs)) return undefined;
   const remainingMs = forMs - (downAtMs - activeAtMs);
@@ -78,14 +95,11 @@ export async function restoreForState(
   if (forMs < options.gracePeriodMs) return { retry: false };
   try {
     const response = await readSeries(stateMatchers(rule), nowMs - options.outageToleranceMs, nowMs, signal);
-    const byKey = new Map<string, SeriesColumns>();
-    await forEachPaced(response.series, { clock, signal }, (series) => {
-      byKey.set(series.labels.withoutMetricName().key(), series);
-    });
+    const recorded = await recordedAlerts(response.series, nowMs, { clock, signal });
     for (const alert of rule.alerts) {
-      const series = byKey.get(alert.labels.key());
-      if (series === undefined || alert.state === 'firing') continue;
-      alert.activeAtMs = restoredActiveAtMs(series, forMs, nowMs, options.gracePeriodMs) ?? alert.activeAtMs;
+      const last = recorded.get(alert.labels.key());
+      if (last === undefined || alert.state === 'firing') continue;
+      alert.activeAtMs = restoredActiveAtMs(last, forMs, nowMs, options.gracePeriodMs) ?? alert.activeAtMs;
     }
     return { retry: response.incomplete };
   } catch (error) {

@@ -3,10 +3,9 @@
  * ALERTS_FOR_STATE tells how long the rule went unevaluated. It also covers alerts that could not be saved: during a
  * rolling upgrade, or without a quorum.
  */
-import { type Clock, endsStep, runPaced, type Steps } from '../../lib/base/index.ts';
-import { isStaleNaN, type SeriesColumns } from '../../lib/model/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import type { AlertingRule } from './alerting_rule.ts';
-import { stateMatchers } from './restore.ts';
+import { recordedAlerts, stateMatchers } from './restore.ts';
 import type { SeriesReader } from './types.ts';
 
 /** A longer gap, beyond two intervals, is an outage: it does not count towards `for`. */
@@ -26,27 +25,6 @@ export interface ResumeOptions {
   readonly signal: AbortSignal;
 }
 
-interface Recorded {
-  readonly activeAtMs: number;
-  readonly ageMs: number;
-}
-
-/** The alerts that were active at their last sample, by label set. */
-function* recordedAlerts(series: readonly SeriesColumns[], timeMs: number): Steps<Map<string, Recorded>> {
-  const recorded = new Map<string, Recorded>();
-  for (const [i, { labels, timestamps, values }] of series.entries()) {
-    if (endsStep(i)) yield;
-    const last = timestamps.length - 1;
-    if (last < 0 || isStaleNaN(values, last)) continue;
-    const activeAtMs = (values[last] as number) * 1000;
-    recorded.set(labels.withoutMetricName().key(), {
-      activeAtMs,
-      ageMs: timeMs - (timestamps[last] as number),
-    });
-  }
-  return recorded;
-}
-
 /**
  * Resolves with the slot of the rule's last results, if alerts were active then. Leaves `rule.restored` false where Prometheus' restore
  * after an outage is still to run. Rejects if the read fails.
@@ -59,7 +37,7 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
   const { series, incomplete } = isStateless
     ? { series: [], incomplete: false }
     : await options.readSeries(stateMatchers(rule), fromMs, timeMs, options.signal);
-  const recorded = await runPaced(recordedAlerts(series, timeMs), options);
+  const recorded = await recordedAlerts(series, timeMs, options);
   const recent = [...recorded].filter(
     ([, { ageMs, activeAtMs }]) => ageMs <= gapMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
   );

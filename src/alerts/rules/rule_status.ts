@@ -10,7 +10,7 @@ export class RuleStatus {
   /** The evaluations in a row that have failed or were held. */
   failures = 0;
   /** Its last evaluation was left out, because its alerts take too long. */
-  isResting = false;
+  isDeferred = false;
 
   copyFrom(other: RuleStatus): void {
     Object.assign(this, other);

@@ -56,17 +56,13 @@ export function slotBefore(schedule: GroupSchedule, nowMs: number): number {
 
 /**
  * The slot to evaluate next, at once when it is not in the future. After a slow evaluation the slots in
- * between are left out and counted.
+ * between are left out.
  */
-export function nextSlot(
-  schedule: GroupSchedule,
-  lastSlotMs: number | undefined,
-  nowMs: number,
-): { slotMs: number; missed: number } {
+export function nextSlot(schedule: GroupSchedule, lastSlotMs: number | undefined, nowMs: number): number {
   const { intervalMs } = schedule;
   // A last slot in the future was evaluated under another clock.
   if (lastSlotMs === undefined || lastSlotMs > nowMs + intervalMs)
-    return { slotMs: slotBefore(schedule, nowMs) + intervalMs, missed: 0 };
+    return slotBefore(schedule, nowMs) + intervalMs;
   const elapsed = Math.max(1, Math.floor((nowMs - lastSlotMs) / intervalMs));
-  return { slotMs: lastSlotMs + elapsed * intervalMs, missed: elapsed - 1 };
+  return lastSlotMs + elapsed * intervalMs;
 }

@@ -12,6 +12,8 @@ export interface Step {
   /** The rules whose results wait to be written. */
   readonly unwritten: RuleRun[];
   samplesWritten: number;
+  /** Only the step of a large rule has this. Resolves when its results are stored, or it has failed. */
+  readonly stored?: Promise<void>;
 }
 
 /** One rule's part in a step. */
@@ -19,9 +21,8 @@ export interface RuleRun {
   readonly index: number;
   readonly rule: Rule;
   readonly wasFailing: boolean;
-  /** When its query began, on the monotonic clock and on the wall clock. */
+  /** On the monotonic clock. */
   readonly startMs: number;
-  readonly beganMs: number;
   samples: readonly VectorSample[];
   durationMs: number;
 }

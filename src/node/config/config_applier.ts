@@ -255,7 +255,6 @@ export class ConfigApplier {
       defaultIntervalMs: global.evaluationIntervalMs,
       defaultQueryOffsetMs: global.ruleQueryOffsetMs,
       resendDelayMs: this.#flags.rulesResendDelayMs,
-      partialData: 'hold',
       externalLabels: global.externalLabels,
       externalUrl: this.#parts.externalUrl,
       alertRelabeling: [alerting.alertRelabelConfigs, global.metricNameValidationScheme],

@@ -78,7 +78,6 @@ class TestRun {
         defaultIntervalMs: this.#options.file.evaluationIntervalMs,
         defaultQueryOffsetMs: 0,
         resendDelayMs: defaultResendDelayMs,
-        partialData: 'evaluate',
         outgoing: {
           externalLabels: Labels.fromRecord(externalLabels),
           externalUrl,

@@ -23,7 +23,6 @@ export const testRuleOptions: RuleOptions = {
   defaultIntervalMs: 10_000,
   defaultQueryOffsetMs: 0,
   resendDelayMs: 60_000,
-  partialData: 'hold',
   externalLabels: {},
   externalUrl: 'http://n',
   alertRelabeling: [[]],

@@ -71,7 +71,6 @@ export class RuleWorld {
         defaultIntervalMs: 60_000,
         defaultQueryOffsetMs: 0,
         resendDelayMs: 60_000,
-        partialData: 'hold',
         outgoing: {
           externalLabels: Labels.empty,
           externalUrl: 'http://node:9090',
