@@ -75,19 +75,20 @@ class World {
     version: '0',
     clusterName: 'c',
     scrapeMemory: { use: this.use, bodies: this.bodies },
-    createClient: async () => this.#client(),
+    createClient: async (_config, _clock, _room, isLate) => this.#client(isLate),
   });
   readonly startMs = this.scheduler.clock.nowMs();
   #version = 0;
   #ids: number[] = [];
   #lastId = 0;
 
-  #client(): HttpClient {
-    if (this.failClient) throw new ScrapeError('request', 'unable to read TLS file');
+  #client(isLate = false): HttpClient {
+    if (this.failClient && !isLate) throw new ScrapeError('request', 'unable to read TLS file');
     this.clients++;
     let isClosed = false;
     return {
       get: async ({ url, signal }) => {
+        if (this.failClient && isLate) throw new ScrapeError('request', 'unable to read TLS file');
         this.scrapes.push(`${this.scheduler.clock.nowMs() - this.startMs} ${url}`);
         if (isClosed) throw new ScrapeError('request', 'the client is closed');
         if (this.isHanging) {
@@ -327,7 +328,7 @@ test('a node starts without the files of a job, whose targets are scraped when t
   await world.begin('t:1');
   await world.run(intervalMs);
   const [target] = world.manager.activeTargets() as unknown as { lastError: string; health: string }[];
-  assert.equal(target?.lastError, 'Get "http://t:1/metrics": unable to read TLS file');
+  assert.equal(target?.lastError, 'unable to read TLS file');
   assert.equal(target?.health, 'down');
   world.failClient = false;
   await world.run(intervalMs);

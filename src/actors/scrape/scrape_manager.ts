@@ -7,7 +7,6 @@ import type { SkippedTargets } from '../../alerts/rules/index.ts';
 import {
   BodyRoom,
   createHttpClient,
-  createLateClient,
   createScrapeMetrics,
   FailureLog,
   type MetadataSize,
@@ -211,7 +210,7 @@ export class ScrapeManager {
       (isReload ? poolReloadsFailed : poolsFailed).inc();
       if (this.#isConfigured) throw error;
       log.error({ job: config.jobName, err: errorText(error) }, 'Cannot scrape the targets of this job yet');
-      return new ScrapePool(config, createLateClient(createClient, ...client), admission);
+      return new ScrapePool(config, await createClient(...client, true), admission);
     }
   }
 

@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { rootCertificates } from 'node:tls';
 import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { type Clock, systemClock } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
@@ -283,4 +284,19 @@ test('targets with one address are scraped through their own Unix sockets, past 
   assert.deepEqual([await errorOf('a'), await errorOf('b')], ['', '']);
   assert.match(await errorOf('absent'), /dial unix .*absent: connect: no such file or directory$/);
   assert.deepEqual(seen, [`a ${address}/metrics`, `b ${address}/metrics`]);
+});
+
+test('a late client fails each scrape until its TLS files exist', async (context) => {
+  const url = `http://${await serve(context, (_, response) => response.writeHead(200, plain).end(exposition))}/`;
+  const directory = await mkdtemp(join(tmpdir(), 'late-client-'));
+  context.after(() => rm(directory, { recursive: true }));
+  const caFile = join(directory, 'ca.pem');
+  const config = { ...httpDefaults, tlsConfig: { ...httpDefaults.tlsConfig, caFile } };
+  await assert.rejects(createHttpClient(config, systemClock, new BodyRoom()), /ca\.pem/);
+  const client = await createHttpClient(config, systemClock, new BodyRoom(), true);
+  context.after(() => client.close());
+  const get = { url, headers: {}, timeoutMs: 60_000, bodyBytesMax: 0 };
+  await assert.rejects(client.get(get), { code: 'request', message: /^Get ".*ca\.pem/ });
+  await writeFile(caFile, rootCertificates[0] as string);
+  assert.equal((await client.get(get)).body.length, exposition.length);
 });

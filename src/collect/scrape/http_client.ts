@@ -57,15 +57,24 @@ export interface HttpClient {
   close(): Promise<void>;
 }
 
-/** Reads the TLS files; throws ScrapeError when one is missing. `room` is shared by the clients of a thread. */
+/**
+ * Reads the TLS files; throws ScrapeError when one is missing. With `isLate`, each scrape fails instead until they exist.
+ * `room` is shared by the clients of a thread.
+ */
 export async function createHttpClient(
   config: HttpClientConfig,
   clock: Clock,
   room: BodyRoom,
+  isLate = false,
 ): Promise<HttpClient> {
-  let opened: HttpConnections;
+  let opened: HttpConnections | undefined;
+  const open = async (): Promise<HttpConnections> => {
+    const created = await openDispatcher(config, connections);
+    opened ??= created;
+    return opened;
+  };
   try {
-    opened = await openDispatcher(config, connections);
+    if (!isLate) await open();
   } catch (cause) {
     throw new ScrapeError('request', errorText(cause), { cause });
   }
@@ -87,7 +96,8 @@ export async function createHttpClient(
             { ...config, proxyUrl: '', proxyFromEnvironment: false, socketPath },
             connections,
           );
-        if (get.isConnectionTest !== true) return await fetchBody(get, config, own ?? opened, room, deadline);
+        if (get.isConnectionTest !== true)
+          return await fetchBody(get, config, own ?? opened ?? (await open()), room, deadline);
         forTests ??= await openDispatcher(config, connections);
         return await fetchBody(get, config, forTests, room, deadline);
       } catch (cause) {
@@ -99,7 +109,7 @@ export async function createHttpClient(
       }
     },
     close: async () => {
-      await Promise.all([opened.destroy(), forTests?.destroy()]);
+      await Promise.all([opened?.destroy(), forTests?.destroy()]);
     },
   };
 }

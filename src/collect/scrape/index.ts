@@ -14,7 +14,6 @@ export {
   testConnection,
   unpackFetched,
 } from './http_client.ts';
-export { createLateClient } from './late_client.ts';
 export {
   headersOf,
   type RefusedSamples,

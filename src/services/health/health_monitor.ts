@@ -13,7 +13,7 @@ import {
 import { type Clock, type Random, repeat, type Timer, WaitGauge, within } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import { requestKinds } from '../../lib/rpc/index.ts';
-import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
+import { LinkProbes, type Path, probeDeadlineMs, sampleDisk } from './probes.ts';
 import { RecentWaits } from './recent_waits.ts';
 import { RecentRate, type ResourceUse, Starvation } from './resource_use.ts';
 import type { Suspect } from './second_opinions.ts';
@@ -62,7 +62,6 @@ interface Measured extends Pick<Wait, 'kind' | 'peer'> {
 export class HealthMonitor {
   readonly #deps: Deps;
   readonly #workers: readonly WatchedWorker[];
-  readonly #raftLog: DiskProbe;
   readonly #links: LinkProbes;
   readonly #cpu = new RecentRate();
   readonly #starvation = new Starvation();
@@ -86,7 +85,6 @@ export class HealthMonitor {
       cpuMs: 0,
       isAsked: false,
     }));
-    this.#raftLog = new DiskProbe(cluster.health.raftLog);
     this.#links = new LinkProbes(clock);
     this.#starvation.note(deps.use.cpuWaitMs(), clock.monotonicMs());
     // Irregular, so that rounds do not fall into step with a process that stalls periodically.
@@ -118,7 +116,7 @@ export class HealthMonitor {
     const round = this.#rounds++;
     const { isShortOfCpu } = cluster.health;
     const isEager = isWatched || (this.#hasSlowLink && !isShortOfCpu);
-    this.#note('raftLog', '', this.#raftLog.round(isWatched));
+    this.#note('raftLog', '', sampleDisk(cluster.health.raftLog, isWatched));
     for (const [peer, ms] of this.#links.round(this.#paths(), isEager || round % 2 === 1, isShortOfCpu))
       this.#note('link', peer, ms);
     const readings = this.#workers.map((worker, index) =>

@@ -11,18 +11,10 @@ const busyStreamBytes = 512 << 10;
 
 export const probeDeadlineMs = 5_000;
 
-export class DiskProbe {
-  readonly #writes: TimedWrites;
-
-  constructor(writes: TimedWrites) {
-    this.#writes = writes;
-  }
-
-  round(isWatched: boolean): number | undefined {
-    const waitMs = this.#writes.waits.take();
-    if (isWatched || waitMs === undefined || isNotable('wal', waitMs)) this.#writes.probe();
-    return waitMs;
-  }
+export function sampleDisk(writes: TimedWrites, isWatched: boolean): number | undefined {
+  const waitMs = writes.waits.take();
+  if (isWatched || waitMs === undefined || isNotable('wal', waitMs)) writes.probe();
+  return waitMs;
 }
 
 /** The way to one thread of another node. */

@@ -7,7 +7,7 @@ import type {
   PeerChannel,
   WorkerConnections,
 } from '../../storage/shards/index.ts';
-import { DiskProbe, LinkProbes, type Path, probeDeadlineMs } from './probes.ts';
+import { LinkProbes, type Path, probeDeadlineMs, sampleDisk } from './probes.ts';
 import type { ResourceUse } from './resource_use.ts';
 import { type Suspect, suspectsOf, type WorkByKind } from './second_opinions.ts';
 import { type Trial, trialCall } from './trials.ts';
@@ -49,7 +49,6 @@ interface Deps {
 
 export function serveWorkerHealth(use: ResourceUse, deps: Deps): void {
   const { calls, view, hosted, connections, peers, clock } = deps;
-  const disks = hosted.damage.stores.map(({ directory }) => new DiskProbe(directory.writes));
   const links = new LinkProbes(clock);
   const pathsTo = (node: string): Path[] => {
     const ports = node === view.self ? [] : (view.listenersOf(node)?.ports ?? []);
@@ -65,7 +64,7 @@ export function serveWorkerHealth(use: ResourceUse, deps: Deps): void {
   calls.handle(measureCall, ({ takesTurn, isWatched, isShortOfCpu }) => ({
     cpuMs: use.cpuMs(),
     cpuWaitMs: use.cpuWaitMs(),
-    walMs: disks.flatMap((disk) => disk.round(isWatched) ?? []),
+    walMs: hosted.damage.stores.flatMap(({ directory }) => sampleDisk(directory.writes, isWatched) ?? []),
     links: links.round(view.live.flatMap(pathsTo), takesTurn, isShortOfCpu),
     suspects: suspectsOf(deps.outside),
   }));
