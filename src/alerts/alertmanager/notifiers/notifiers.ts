@@ -33,7 +33,6 @@ import { here, Senders } from './senders.ts';
 import { ServiceHttp } from './service_http.ts';
 import { TeamGuard } from './team_guard.ts';
 import { NotificationTemplates } from './templates.ts';
-import { Throttle, ThrottledError } from './throttle.ts';
 
 const backoff: Backoff = { firstMs: 500, factor: 1.5, maxMs: 60_000, jitter: [0.5, 1.5] };
 
@@ -72,7 +71,6 @@ interface Target extends ConfiguredNotifier {
   /** Undefined for a team's receiver: admins are paged on Alertmanager's metrics, and cannot repair it. */
   readonly metrics: AlertmanagerMetrics | undefined;
   readonly client: PostClient;
-  readonly throttle: Throttle;
   readonly senders: Senders;
   readonly settings: string;
   /** The turn of the last retry that fell due. */
@@ -121,7 +119,6 @@ export class Notifiers {
         guard,
         metrics: team ? undefined : deps.metrics,
         client: createPostClient(each.config.httpConfig ?? config.global.httpConfig, guard?.allowedHosts),
-        throttle: before?.throttle ?? new Throttle(),
         retryTurn: Promise.resolve(),
         senders: before?.senders ?? new Senders(() => deps.peers?.list() ?? [], deps.clock),
       };
@@ -279,10 +276,13 @@ export class Notifiers {
   ): Promise<NotifyFailure | undefined> {
     const { clock, random } = this.#deps;
     let failures = 1;
+    let last: NotifyError | undefined;
     for (;;) {
-      let last: NotifyError;
+      // An attempt follows each wait, so that a group which is always refused cannot keep the others waiting.
+      const refusal = last?.retryAfterMs === undefined ? target.senders.refusal : undefined;
       try {
         signal.throwIfAborted();
+        if (refusal !== undefined) throw refusal;
         await attempts.next();
         return undefined;
       } catch (error) {
@@ -319,7 +319,7 @@ export class Notifiers {
 
   /** Returns the function that makes one attempt. */
   async #sender(
-    { notifier, config, client, throttle, guard, metrics }: Target,
+    { notifier, config, client, guard, metrics }: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
@@ -334,21 +334,17 @@ export class Notifiers {
     const routeLabels =
       routeLabelTemplates && (await expandRouteLabels(routeLabelTemplates, group, { ...context, onError }));
     const notification = new Notification({ ...group, routeLabels }, config.maxAlerts ?? 0, context);
-    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0, throttle);
+    const http = new ServiceHttp(client, notification, config.timeoutMs ?? 0);
     return async () => {
       const startMs = clock.monotonicMs();
-      let isRequest = true;
       try {
         await notifier.send(config, notification, http);
       } catch (error) {
-        isRequest = !(error instanceof ThrottledError);
-        if (isRequest && !cancelled.aborted) metrics?.requestsFailed.inc({ integration });
+        if (!cancelled.aborted) metrics?.requestsFailed.inc({ integration });
         throw guard?.redacted(error) ?? error;
       } finally {
-        if (isRequest) {
-          metrics?.requests.inc({ integration });
-          metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
-        }
+        metrics?.requests.inc({ integration });
+        metrics?.latency.observe({ integration }, (clock.monotonicMs() - startMs) / 1000);
       }
     };
   }

@@ -1,7 +1,6 @@
 /** Chooses the node that makes each attempt for one integration. See docs/design/health.md. */
 import type { Clock } from '../../../lib/base/index.ts';
-import type { NotifyError } from '../errors.ts';
-import { ThrottledError } from './throttle.ts';
+import { NotifyError } from '../errors.ts';
 
 /** This node, in the place of a peer's name. */
 export const here = '';
@@ -23,8 +22,8 @@ export class Senders {
   /** This node's failures since any peer's. */
   #failuresInRow = 0;
   #isConfirmed = false;
-  /** During a `Retry-After`, all attempts go to the node that got it, whose throttle knows the URL that it is for. */
-  #wait: { readonly node: string; readonly untilMs: number; readonly refusal: NotifyError } | undefined;
+  /** The `Retry-After` that ends last, whichever node got it. */
+  #wait: { readonly untilMs: number; readonly refusal: NotifyError } | undefined;
 
   constructor(peers: () => readonly string[], clock: Clock) {
     this.#peers = peers;
@@ -37,20 +36,21 @@ export class Senders {
     return { peer: this.#proven, failure: this.#own.message };
   }
 
+  /** Set during a `Retry-After`: the service's refusal, with the time that is left. */
+  get refusal(): NotifyError | undefined {
+    const retryAfterMs = (this.#wait?.untilMs ?? 0) - this.#clock.monotonicMs();
+    if (this.#wait === undefined || retryAfterMs <= 0) return undefined;
+    return new NotifyError(this.#wait.refusal.reason, true, this.#wait.refusal.message, { retryAfterMs });
+  }
+
   get #failedAgoMs(): number {
     return this.#clock.monotonicMs() - (this.#own?.atMs ?? Number.NEGATIVE_INFINITY);
   }
 
-  /** `last` has just failed, and is chosen only if no other node is left. Throws ThrottledError. */
+  /** `last` has just failed, and is chosen only if no other node is left. */
   choose(isUsable: (node: string) => boolean, last: string | undefined): string | undefined {
     if (this.#failedAgoMs > detourMs) this.#current = here;
     const nodes = this.#from(this.#current).filter(isUsable);
-    const retryAfterMs = (this.#wait?.untilMs ?? Number.NEGATIVE_INFINITY) - this.#clock.monotonicMs();
-    if (this.#wait !== undefined && retryAfterMs > 0) {
-      const { node, refusal } = this.#wait;
-      if (nodes.includes(node)) return node;
-      throw new ThrottledError(refusal.reason, true, refusal.message, { retryAfterMs });
-    }
     const node = nodes.find((one) => one !== last) ?? nodes[0];
     this.#current = node ?? this.#proven;
     return node;
@@ -78,15 +78,13 @@ export class Senders {
 
   /** Returns whether another node may do better. */
   failed(node: string, error: NotifyError, tookMs: number): boolean {
-    if (error instanceof ThrottledError) return true;
     if (this.#isFinal(node, error)) {
       if (node === here) this.#respondedHere();
       return false;
     }
     const nowMs = this.#clock.monotonicMs();
     const untilMs = nowMs + (error.retryAfterMs ?? 0);
-    if (untilMs > Math.max(nowMs, this.#wait?.untilMs ?? nowMs))
-      this.#wait = { node, untilMs, refusal: error };
+    if (untilMs > Math.max(nowMs, this.#wait?.untilMs ?? nowMs)) this.#wait = { untilMs, refusal: error };
     this.#passOn(node);
     if (node !== here) this.#failuresInRow = 0;
     else {

@@ -6,12 +6,11 @@ import {
   retryAfterMs,
   statusText,
 } from '../../../lib/http/index.ts';
-import { NotifyError } from '../errors.ts';
+import { NotifyError, retryAfterMsMax } from '../errors.ts';
 import { encodeJson } from './encoding.ts';
 import type { Notification } from './notification.ts';
 import type { PostClient, PostResponse } from './post_client.ts';
 import { excerpt } from './response.ts';
-import { Throttle } from './throttle.ts';
 
 const responseBytesMax = 1024 * 1024;
 /** Request Timeout and Too Many Requests. */
@@ -38,26 +37,18 @@ export class ServiceHttp {
   readonly #client: PostClient;
   readonly #notification: Notification;
   readonly #timeoutMs: number;
-  readonly #throttle: Throttle;
 
   /** With a `timeoutMs` of 0, only the notification's deadline applies. */
-  constructor(
-    client: PostClient,
-    notification: Notification,
-    timeoutMs: number,
-    throttle: Throttle = new Throttle(),
-  ) {
+  constructor(client: PostClient, notification: Notification, timeoutMs: number) {
     this.#client = client;
     this.#notification = notification;
     this.#timeoutMs = timeoutMs;
-    this.#throttle = throttle;
   }
 
   /** Resolves with a 2xx response. */
   async request(request: ServiceRequest): Promise<PostResponse> {
     if (parseUrl(request.url) === null) throw new Error('the URL is empty or invalid');
     const { clock } = this.#notification;
-    this.#throttle.check(request.url, clock.monotonicMs());
     const response = await this.#exchange(request);
     const { status, text } = response;
     const body = text === '' ? '' : `: ${excerpt(response)}`;
@@ -75,7 +66,9 @@ export class ServiceHttp {
     });
     const waitMs = retryAfterMs(response, clock.nowMs()) ?? request.retryAfterMs?.(response);
     if (!retry || waitMs === undefined) throw refusal;
-    throw this.#throttle.hold(request.url, refusal, waitMs, clock.monotonicMs());
+    const seconds = Math.ceil(Math.min(waitMs, retryAfterMsMax) / 1000);
+    const message = `${refusal.message} (the service asks to wait; next attempt in ${seconds} s)`;
+    throw new NotifyError(reason, true, message, { retryAfterMs: waitMs });
   }
 
   async #exchange({ method = 'POST', url, headers, json, body }: ServiceRequest): Promise<PostResponse> {

@@ -145,7 +145,7 @@ test('a redirect is named without the secret in the URL, also when it is not to 
   assert.match((await receiver.notify('webhook'))?.message ?? '', /302 \(a redirect that was not followed\)/);
 });
 
-test("a service's wait also holds for later notifications to its URL, but for no other URL", async (context) => {
+test("a service's wait also holds for later notifications", async (context) => {
   const services = await startServices(context);
   const receiver = testReceiver(
     context,
@@ -161,7 +161,7 @@ test("a service's wait also holds for later notifications to its URL, but for no
   receiver.onRetry = () => stop.abort();
   await receiver.notify('webhook', { team: 'a' }, stop.signal);
   for (const team of ['b', 'a']) assert.equal(await receiver.notify('webhook', { team }), undefined);
-  assert.deepEqual(seen, ['/a 0', '/b 0', '/a 60000']);
+  assert.deepEqual(seen, ['/a 0', '/b 60000', '/a 60000']);
   assert.match(await receiver.registry.metrics(), /requests_total\{integration="webhook"\} 3/);
 });
 

@@ -165,6 +165,19 @@ scenario('pages: a Retry-After of an hour holds all groups for a minute', {}, as
   assert.equal((await scene.page('', 2_000)).length, 2);
 });
 
+scenario(
+  'pages: a group that always gets a Retry-After delays the others by a minute at most',
+  {},
+  async (scene) => {
+    await scene.addPager();
+    scene.statusFor = () => (scene.received.every(({ body }) => body?.includes('"id":"a"')) ? 429 : 200);
+    scene.responseHeaders = { 'retry-after': '60' };
+    await scene.page('a', 30_000);
+    const sent = await scene.page('bcd', 32_000);
+    assert.equal(sent.filter(({ body }) => !body?.includes('"id":"a"')).length, 3);
+  },
+);
+
 scenario('pages: a corrected URL is used at once', {}, async (scene) => {
   await scene.addPager();
   scene.statusFor = (_, path) => Number(path.slice(1)) || 200;
