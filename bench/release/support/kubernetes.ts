@@ -15,15 +15,13 @@ import { intervalMs, tickOf } from '../../kubernetes/support/series.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { ruleEvaluations } from '../../peers/side_by_side.ts';
 import { pathsIn } from '../../peers/variables.ts';
-import { type Load, memoryUnderLoad, phases } from './load.ts';
+import { type Load, memoryUnderLoad } from './load.ts';
 
 /** 50 machines with 110,000 series. Two cores must carry every build's scrapes and rules at once. */
 const clusterScale = 1 / 3;
 const layout = { nodes: 3, workers: 1, isSpread: true };
 /** One scrape of each target, and one evaluation of each rule. */
 const roundMs = 15_000;
-/** A round at either end of the measurement may fall outside it. */
-const roundsMin = phases - 1;
 
 export interface History {
   readonly targets: readonly Target[];
@@ -58,7 +56,8 @@ export function scrapesAndRules(): Load {
   const interval = `${roundMs}ms`;
   const groups = readRuleGroups(pathsIn('RULES')).map((group) => ({ ...group, interval }));
   const rules = groups.flatMap((group) => group.rules);
-  const warmUpPhases = 4;
+  // Each node needs about so many rounds until its CPU time stops falling.
+  const warmUpPhases = 6;
   return {
     measures: { CPU: { unit: 's/min' }, 'a round of rules': { unit: 's' }, memory: memoryUnderLoad },
     warmUpPhases,
@@ -95,14 +94,14 @@ export function scrapesAndRules(): Load {
           },
           async work() {
             const nowMs = Date.now();
+            const due = Math.floor((nowMs - atStart.timeMs) / roundMs);
+            // The last round may still be running.
+            const roundsMin = due - 1;
             const rounds = ((await evaluations()) - atStart.evaluations) / rules.length;
-            assert.ok(
-              rounds >= roundsMin,
-              `it evaluated ${rounds.toFixed(1)} rounds of rules in ${phases} phases`,
-            );
+            assert.ok(rounds >= roundsMin, `it evaluated ${rounds.toFixed(1)} of ${due} rounds of rules`);
             const window = `[${nowMs - atStart.timeMs}ms]`;
             const scrapes = await numberOf(entry, `min(sum_over_time(up${window}))`, nowMs);
-            assert.ok(scrapes >= roundsMin, `it scraped a target ${scrapes} times in ${phases} phases`);
+            assert.ok(scrapes >= roundsMin, `it scraped a target in ${scrapes} of ${due} rounds`);
             const scraped = await numberOf(entry, 'sum(scrape_samples_scraped)', nowMs);
             const names = rules.flatMap(({ record }) => record ?? []).join('|');
             const recorded = await numberOf(entry, `count({__name__=~"${names}"})`, nowMs);
