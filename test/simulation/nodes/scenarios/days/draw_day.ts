@@ -314,27 +314,31 @@ class DayDraw {
     this.#add({ name: 'edge', kind: 'pushed', intervalMs: this.#seconds(5, 15), sources }, rules);
   }
 
-  /** Thousands of alerts begin together. Sometimes all get a new `instance` meanwhile. Then one more begins. */
+  /**
+   * Thousands of alerts begin together. Meanwhile their targets may be replaced, or a label of all may change in one
+   * scrape. Then one more alert begins.
+   */
   #storm(): void {
-    const [targets, series] = [4, this.#chance.oneOf([500, 2_000, 2_000, 5_000])];
+    const count = this.#chance.oneOf([2_000, 8_000, 8_000, 20_000]);
     const fromMs = this.#during(0.2, 0.3);
-    const incidents = [incidentOf({ fromMs, toMs: fromMs + 4 * minuteMs }, series)];
-    const renamedMs = fromMs + 90 * secondMs;
-    const listings = this.#chance.oneIn(3)
-      ? [always]
-      : [
-          { ...always, toMs: renamedMs },
-          { ...always, fromMs: renamedMs },
-        ];
-    const sources: Source[] = listings.flatMap((listed, generation) =>
-      times(targets, (i) => ({
+    const [renamedMs, toMs] = [fromMs + 90 * secondMs, fromMs + 4 * minuteMs];
+    const targets = (generation: number, listed: Span): Source[] =>
+      times(4, (i) => ({
         ...healthy,
         instance: `storm-${generation}-${i}`,
         listed,
-        series,
-        incidents,
-      })),
-    );
+        series: count / 4,
+        incidents: [incidentOf({ fromMs, toMs }, count / 4)],
+      }));
+    const relabeled = [
+      incidentOf({ fromMs, toMs: renamedMs }, count),
+      incidentOf({ fromMs: renamedMs, toMs }, count, count),
+    ];
+    const sources = this.#chance.oneOf<Source[]>([
+      targets(0, always),
+      [...targets(0, { ...always, toMs: renamedMs }), ...targets(1, { ...always, fromMs: renamedMs })],
+      [{ ...healthy, instance: 'storm-0', series: 2 * count, incidents: relabeled }],
+    ]);
     const oneMore = incidentOf({ ...always, fromMs: renamedMs + minuteMs }, 1, 1);
     sources.push({ ...healthy, instance: 'storm-ill', incidents: [incidentOf(always), oneMore] });
     const rule = this.#rule('storm', 'level', { route: this.#route(true), forMs: this.#seconds(0, 30) });
