@@ -165,18 +165,16 @@ scenario('pages: a Retry-After of an hour holds all groups for a minute', {}, as
   assert.equal((await scene.page('', 2_000)).length, 2);
 });
 
-scenario(
-  'pages: a group that always gets a Retry-After delays the others by a minute at most',
-  {},
-  async (scene) => {
-    await scene.addPager();
-    scene.statusFor = () => (scene.received.every(({ body }) => body?.includes('"id":"a"')) ? 429 : 200);
-    scene.responseHeaders = { 'retry-after': '60' };
-    await scene.page('a', 30_000);
-    const sent = await scene.page('bcd', 32_000);
-    assert.equal(sent.filter(({ body }) => !body?.includes('"id":"a"')).length, 3);
-  },
-);
+scenario('pages: a further Retry-After does not renew the wait of another group', {}, async (scene) => {
+  await scene.addPager();
+  scene.statusFor = () => 429;
+  scene.responseHeaders = { 'retry-after': '60' };
+  // The first request is refused only while the second's wait already holds group c.
+  scene.responseMsFor = () => (scene.received.length === 1 ? 14_000 : 10);
+  await scene.page('ab', 2_000);
+  const sent = await scene.page('c', 61_000);
+  assert.ok(sent.some(({ body }) => body?.includes('"id":"c"')));
+});
 
 scenario('pages: a corrected URL is used at once', {}, async (scene) => {
   await scene.addPager();
