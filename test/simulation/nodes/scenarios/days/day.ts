@@ -63,7 +63,7 @@ export interface Route {
 /** `files.ts` has the expression of each kind, and `reference.ts` its meaning. */
 export type RuleKind = 'down' | 'level' | 'recent' | 'sum' | 'recordedSum' | 'absent';
 /** The range that a rule of the kind `recent` reads. */
-export const recentMs: number = minuteMs;
+export const recentMs: number = 60 * secondMs;
 
 export interface Rule {
   readonly name: string;
