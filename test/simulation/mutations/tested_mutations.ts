@@ -12,6 +12,29 @@ const noticedBy = (kind: string, test: string, ...rows: readonly Row[]): Mutatio
   }));
 
 export const testedMutations: readonly Mutation[] = [
+  ...noticedBy(
+    'regression',
+    'src/storage/ingest/series_cache.test.ts',
+    [
+      'a series takes its reference to another shard',
+      'formats/remote/known_series',
+      'shard !== ~(this.#shard[series] as number)',
+      'false',
+    ],
+    [
+      'references of a former placement are cached',
+      'formats/remote/write_assembly',
+      ' && batch.series.placed?.by === origin.memory.known.placement',
+      '',
+    ],
+  ),
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/cluster/scaling.test.ts', [
+    'a part overtakes an earlier one',
+    'storage/ingest/pushed/part_order',
+    'this.#queue.turns[0] === this',
+    'true',
+    'keep their order',
+  ]),
   ...noticedBy('regression', 'src/storage/replication/repair/scrubber.test.ts', [
     'a refill misses shards that move',
     'storage/replication/repair/scrubber',

@@ -44,7 +44,12 @@ function partOf(reader: ProtoReader, end: number, labels: SentLabels, choice: Pa
     at = nameStart - 2 + (low < 0x80 ? low : (low & 0x7f) + ((bytes[at + 2] as number) << 7));
     const nameEnd = nameStart + (bytes[nameStart - 1] as number);
     if (nameEnd + 2 >= at || at > end) continue;
-    const isOfTarget = labels.add(nameStart, nameEnd, nameEnd + 2 + ((bytes[nameEnd + 1] as number) >> 7), at);
+    const isOfTarget = labels.add(
+      nameStart,
+      nameEnd,
+      nameEnd + 2 + ((bytes[nameEnd + 1] as number) >> 7),
+      at,
+    );
     if (!isOfTarget || !needsTarget || !labels.hasTarget) continue;
     const part = choice.ofTarget(labels.job, labels.instance);
     if (part !== undefined) return part;

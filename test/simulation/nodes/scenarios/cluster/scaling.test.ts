@@ -137,7 +137,7 @@ test('a lone sender does not wait, and a hung owner holds up only the requests t
     const needsIt = timed(seriesOf(range(50), { __name__: 'held' }));
     const waits = [];
     for (let i = 0; i < 10; i++) waits.push(await timed(elsewhere));
-    assert.ok(Math.max(...waits) < 250 && waits.filter((ms) => ms >= 50).length <= 3, `${waits}`);
+    assert.ok(Math.max(...waits) < 50, `${waits}`);
     assert.ok((await needsIt) > 1_000);
     assert.equal(await queried(cluster, 'count(held)'), 50);
     assert.equal(await cluster.node('node-1').counted('torchring_remote_write_failed_forwards_total'), 1);

@@ -93,7 +93,8 @@ export async function deliver(
     for (const { writes } of samples) writes.push(write);
     const attempt = async (): Promise<{ refusal: string | undefined } | undefined> => {
       const response = await node.receive(request).catch(() => undefined);
-      if (response?.message?.includes('invariant violated')) cluster.fault(response.message);
+      if (/invariant violated|internal error/.test(response?.message ?? ''))
+        cluster.fault(`${response?.message}`);
       if (response === undefined || response.status === 503) return void clients.end(write, 'unknown');
       const refusal = response.status === 400 ? response.message : response.dropped?.reason;
       const isPartial = response.samplesWritten + response.histogramsWritten > 0;
