@@ -24,10 +24,12 @@ import { emptyTally, tallyOf, tallyOfError, type WriteTally } from './write_tall
 /** A part can be larger than its request, because renumbered references and converted JSON may take more bytes. */
 const partBytesMax = 8 * requestBytesMax;
 /**
- * Of the parts of other workers that wait or are being stored here, uncompressed. Each entry's admission bounds only its own
+ * Of the parts of other workers that wait or are being stored here. Each entry's admission bounds only its own
  * requests, and all of them may wait for one slow owner.
  */
-export const heldBytesMax: number = requestBytesMax;
+export const heldBytesMax: number = 64 << 20;
+/** Labels are most of an uncompressed part, and are not held while it is stored. */
+const heldShare = 1 / 8;
 
 type Origin = Omit<ClientOrigin, 'kind'>;
 
@@ -92,7 +94,7 @@ export class PartWriter {
   async #take(part: ForwardedPart, origin: Origin): Promise<WriteTally | MissingLabels> {
     const { sender, number, isCompressed, body } = part;
     const turn = this.#order.enter(sender.key, number);
-    const size = isCompressed ? snappySize(body) : body.length;
+    const size = Math.max(body.length, isCompressed ? Math.ceil(snappySize(body) * heldShare) : 0);
     if (this.#heldBytes > 0 && this.#heldBytes + size > heldBytesMax) {
       turn.end();
       const unavailableError = `${this.#deps.view.self} has too many writes that wait to be stored`;
