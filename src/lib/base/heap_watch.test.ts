@@ -38,7 +38,6 @@ test('a heap is collected when garbage gathers, unless it is large', () => {
     shrink: () => shrinks++,
     youngBytes: () => 0,
     cpuMs: () => 0,
-    beginShrinking: () => assert.fail(),
   });
   const seen = (megabytes: number): number => {
     used = megabytes;
@@ -86,10 +85,9 @@ test('the young generation is shrunk after an idle minute, and kept while the th
     usedBytes: () => 20 * megabyte,
     heldBytes: () => 20 * megabyte,
     beginCollection: () => assert.fail(),
-    shrink: () => assert.fail(),
     youngBytes: () => young * megabyte,
     cpuMs: () => cpuMs,
-    beginShrinking: () => (young /= 8),
+    shrink: () => (young /= 8),
   });
   const afterMinute = (cpuShare: number): number => {
     cpuMs += cpuShare * 60_000;

@@ -38,8 +38,6 @@ export interface HeapWatch {
   readonly youngBytes: () => number;
   /** This thread's CPU time so far. */
   readonly cpuMs: () => number;
-  /** Starts a collection that also shrinks the young generation, without stopping the thread. */
-  readonly beginShrinking: () => void;
 }
 
 /** Starts watching. Returns a function that stops it. */
@@ -65,13 +63,13 @@ export function watchHeap(watch: HeapWatch): () => void {
   return () => timer.cancel();
 }
 
-function idleShrinker({ clock, cpuMs, youngBytes, usedBytes, beginShrinking }: HeapWatch): () => void {
+function idleShrinker({ clock, cpuMs, youngBytes, usedBytes, shrink }: HeapWatch): () => void {
   let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
   return () => {
     const elapsedMs = clock.monotonicMs() - since.atMs;
     if (elapsedMs < idle.periodMs) return;
     const wasIdle = cpuMs() - since.cpuMs < idle.cpuShare * elapsedMs;
     since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
-    if (wasIdle && youngBytes() > idleYoungBytesMax && usedBytes() <= shrunkBytesMax) beginShrinking();
+    if (wasIdle && youngBytes() > idleYoungBytesMax && usedBytes() <= shrunkBytesMax) shrink();
   };
 }

@@ -82,6 +82,5 @@ export function keepHeapSmall(clock: Clock): () => void {
       const { user, system } = process.threadCpuUsage();
       return (user + system) / 1000;
     },
-    beginShrinking,
   });
 }
