@@ -4,7 +4,10 @@
  */
 import type { Clock, Timer } from '../../../lib/base/index.ts';
 
-/** How long a part that has not arrived, or is still being started, holds up the later ones. Its entry may have stopped. */
+/**
+ * How long a part keeps its place, however it spends that time, so that the waits behind a slow shard do not add up. The entry of
+ * a part that has not arrived may have stopped.
+ */
 const holdMaxMs = 2_000;
 /** Beyond this, idle queues are forgotten. */
 const queuesMax = 4_096;
@@ -19,11 +22,11 @@ export interface PartNumber {
 }
 
 export interface Turn {
-  /** Undefined once no earlier part waits. */
+  /** Undefined once no earlier part waits, or the turn has ended. */
   readonly ready: Promise<void> | undefined;
   /** Lets the next part start. Further calls do nothing. */
   end(): void;
-  /** Ends the turn after a while, unless the part arrives again before. */
+  /** Ends the turn `holdMaxMs` after the first call. A part that starts at once needs no timer. */
   hold(): void;
 }
 
@@ -39,6 +42,7 @@ class QueuedTurn implements Turn {
   readonly #clock: Clock;
   #first: PromiseWithResolvers<void> | undefined;
   #expiry: Timer | undefined;
+  #isEnded = false;
 
   constructor(number: number, queue: Queue, clock: Clock) {
     this.number = number;
@@ -48,26 +52,23 @@ class QueuedTurn implements Turn {
   }
 
   get ready(): Promise<void> | undefined {
-    if (this.#queue.turns[0] === this) return undefined;
+    if (this.#isEnded || this.#queue.turns[0] === this) return undefined;
+    this.hold();
     this.#first ??= Promise.withResolvers();
     return this.#first.promise;
   }
 
-  resume(): void {
-    this.#expiry?.cancel();
-  }
-
   hold(): void {
-    this.#expiry?.cancel();
-    if (this.#queue.turns.includes(this)) this.#expiry = this.#clock.after(holdMaxMs, () => this.end());
+    if (!this.#isEnded) this.#expiry ??= this.#clock.after(holdMaxMs, () => this.end());
   }
 
   end(): void {
+    if (this.#isEnded) return;
     const { turns } = this.#queue;
-    const at = turns.indexOf(this);
-    if (at < 0) return;
+    this.#isEnded = true;
     this.#expiry?.cancel();
-    turns.splice(at, 1);
+    this.#first?.resolve();
+    turns.splice(turns.indexOf(this), 1);
     this.#queue.lastEnded = Math.max(this.#queue.lastEnded, this.number);
     const [next] = turns;
     if (next !== undefined) next.#first?.resolve();
@@ -91,9 +92,7 @@ export class PartOrder {
       queue.turns.find((turn) => turn.number === wanted);
     const hasOvertaken = previous > queue.lastEnded && turnOf(previous) === undefined;
     if (hasOvertaken) new QueuedTurn(previous, queue, this.#clock).hold();
-    const turn = turnOf(own) ?? new QueuedTurn(own, queue, this.#clock);
-    turn.resume();
-    return turn;
+    return turnOf(own) ?? new QueuedTurn(own, queue, this.#clock);
   }
 
   #queueOf(key: string): Queue {

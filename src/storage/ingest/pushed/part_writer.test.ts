@@ -26,12 +26,12 @@ const partOf = (timeMs: number, name = 'm') =>
   uncompressWrite(pushedBody(1, [{ __name__: name }], timeMs), 1e6).slice();
 
 /** `stored` has the timestamp of each part, in the order in which they were started. */
-function owner(storing: Promise<void> = Promise.resolve()) {
+function owner(storing: Promise<void> = Promise.resolve(), { isLong = false } = {}) {
   const clock = new VirtualClock();
   const stored: (number | undefined)[] = [];
   const ingest: Router['ingest'] = async ({ timestamps }, origin) => {
     stored.push(timestamps[0]);
-    (origin as ClientOrigin).onStarted?.();
+    if (!isLong) (origin as ClientOrigin).onStarted?.();
     await storing;
     return emptyOutcome();
   };
@@ -85,6 +85,22 @@ test('a part waits for the one that it has overtaken, for 2 s at most', async ()
   clock.advance(1);
   await orphan;
   assert.deepEqual([stored, clock.pending], [[1, 2, 3, 5], 0]);
+});
+
+test('long parts that wait for a slow shard hold up a later part for 2 s in all', async () => {
+  const storing = Promise.withResolvers<void>();
+  const { send, stored, clock } = owner(storing.promise, { isLong: true });
+  const responses = [send(1), send(2), send(3)];
+  clock.advance(1_000);
+  responses.push(send(4));
+  await turn();
+  assert.deepEqual(stored, [1]);
+  clock.advance(1_000);
+  await turn();
+  assert.deepEqual(stored, [1, 2, 3, 4]);
+  storing.resolve();
+  await Promise.all(responses);
+  assert.equal(clock.pending, 0);
 });
 
 test('a part that is cancelled while it waits is not stored, and holds up no other', async () => {
