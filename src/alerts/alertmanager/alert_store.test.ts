@@ -37,4 +37,5 @@ test('200,000 alerts of one name leave room for those of another, also without u
   for (let id = 0; id < 200_000; id++) store.put({ ...flood, fingerprint: `${id}` }, 0);
   const other = { ...flood, labels: Labels.fromRecord({ alertname: 'Other' }) };
   assert.deepEqual([store.exceededLimit(flood, 0), store.exceededLimit(other, 0)], ['total', undefined]);
+  assert.ok(store.isCrowded);
 });

@@ -4,6 +4,8 @@ import { FairPool } from '../../lib/base/index.ts';
 import { isResolved, mergeAlerts, type StoredAlert } from './alert.ts';
 
 const allAlerts = { limit: 200_000 };
+/** Leaves room for the posts that arrive between two collections of resolved alerts. */
+const crowdedShare = 0.9;
 const charactersPerAlert = 2_048;
 /** An alert with a distant end is probably not renewed, and must not outlast a pause by as much. */
 const extensionMsMax = 10 * 60_000;
@@ -22,7 +24,7 @@ const weightOf = (alert: StoredAlert): number =>
 const bytesOf = (alert: StoredAlert): number => alertBytesMin + charactersOf(alert);
 
 /** Without users, a flood of one alert must still leave room for the others. */
-const sourceOf = ({ consumer, labels }: StoredAlert): string => consumer ?? labels.get('alertname');
+export const sourceOf = ({ consumer, labels }: StoredAlert): string => consumer ?? labels.get('alertname');
 
 function sameTexts(a: StoredAlert['annotations'], b: StoredAlert['annotations']): boolean {
   const names = Object.keys(a);
@@ -50,6 +52,10 @@ export class AlertStore {
 
   values(): IterableIterator<StoredAlert> {
     return this.#alerts.values();
+  }
+
+  get isCrowded(): boolean {
+    return Math.max(this.#pool.used / allAlerts.limit, this.#bytes.used / this.#bytesMax) >= crowdedShare;
   }
 
   /** Whether a later post of this alert has arrived first. */

@@ -10,7 +10,7 @@ import type { Labels } from '../../lib/model/index.ts';
 import { renewalOf } from './acknowledgements.ts';
 import { AggregationGroup, groupId, groupKey } from './aggregation_group.ts';
 import { isResolved, type StoredAlert } from './alert.ts';
-import { AlertStore } from './alert_store.ts';
+import { AlertStore, sourceOf } from './alert_store.ts';
 import type { AlertmanagerConfig } from './config.ts';
 import { decideNotification } from './dedup.ts';
 import {
@@ -79,7 +79,7 @@ export interface DispatcherOptions {
 export const defaultStartDelayMs = 5_000;
 /** Resolved alerts stay in the store this long, for inhibition and merging. */
 const resolvedRetentionMs = 15 * 60_000;
-const gcIntervalMs = 60_000;
+const gcIntervalMs = { usual: 60_000, crowded: 10_000 } as const;
 /**
  * The most groups that one tick flushes, and the number of uncommitted intents at which flushes wait. A storm thus
  * advances only as fast as Raft commits, and no flush waits for a receiver.
@@ -118,6 +118,8 @@ export class Dispatcher {
   #startAtMs = 0;
   readonly #inherited: InheritedIntents;
   #lastGcMs = 0;
+  /** When resolved alerts last had to give way before their retention had passed. */
+  #crowdedGcMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -229,21 +231,29 @@ export class Dispatcher {
     const { metrics } = this.#options;
     const alerts: StoredAlert[] = [];
     const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
+    const removals = this.#alerts.isCrowded ? this.#collectGarbage(nowMs) : [];
     const resolved = reports.filter((report) => isResolved(report, nowMs)).length;
     metrics?.received.inc({ status: 'resolved' }, resolved);
     metrics?.received.inc({ status: 'firing' }, reports.length - resolved);
     for (const report of reports) {
-      if (this.#alerts.isOvertaken(report)) continue;
+      if (this.#alerts.isOvertaken(report) || this.#hasGivenWay(report, nowMs)) continue;
       const limit = this.#alerts.exceededLimit(report, nowMs);
       if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
-        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', report.consumer ?? '');
+        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', sourceOf(report));
         const fields = { limit, alert: report.labels.get('alertname') };
         if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
       }
     }
-    return effects;
+    return [...removals, ...effects];
+  }
+
+  /** Senders repeat a resolved alert, which would take its room back and be announced again. */
+  #hasGivenWay(report: StoredAlert, nowMs: number): boolean {
+    const mayBeRepeat =
+      Math.abs(nowMs - this.#crowdedGcMs) < resolvedRetentionMs && isResolved(report, nowMs);
+    return mayBeRepeat && this.#alerts.get(report.fingerprint) === undefined;
   }
 
   #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
@@ -296,10 +306,9 @@ export class Dispatcher {
       return [];
     }
     const group = new AggregationGroup(route, labels, 0);
-    const consumer = route.options.team?.id ?? alert.consumer;
-    // Without users, a flood of one alert must still leave room for the groups of the others.
-    if (!this.#groups.add(group, consumer ?? alert.labels.get('alertname'))) {
-      this.#options.onRefusal?.('alert_groups', consumer ?? '');
+    const consumer = route.options.team?.id ?? sourceOf(alert);
+    if (!this.#groups.add(group, consumer)) {
+      this.#options.onRefusal?.('alert_groups', consumer);
       this.#options.metrics?.limited.inc();
       return [warning('alert refused: too many aggregation groups', { groupsMax })];
     }
@@ -346,13 +355,18 @@ export class Dispatcher {
     return [...effects, ...this.#collectGarbage(nowMs)];
   }
 
+  /** Removes the resolved alerts that every receiver knows of: at once if new ones need their room. */
   #collectGarbage(nowMs: number): DispatcherEffect[] {
-    if (Math.abs(nowMs - this.#lastGcMs) < gcIntervalMs) return [];
+    const { isCrowded } = this.#alerts;
+    const sinceMs = Math.abs(nowMs - (isCrowded ? this.#crowdedGcMs : this.#lastGcMs));
+    if (sinceMs < (isCrowded ? gcIntervalMs.crowded : gcIntervalMs.usual)) return [];
     this.#lastGcMs = nowMs;
+    if (isCrowded) this.#crowdedGcMs = nowMs;
     const removed: string[] = [];
     for (const alert of this.#alerts.values()) {
       const isRecent = Math.max(alert.endsAtMs, alert.updatedAtMs) > nowMs - resolvedRetentionMs;
-      if (isRecent || this.#groupsWith(alert).length > 0) continue;
+      const isKept = isCrowded ? !isResolved(alert, nowMs) : isRecent;
+      if (isKept || this.#groupsWith(alert).length > 0) continue;
       this.#alerts.delete(alert);
       this.#muting.inhibitor.forget(alert);
       removed.push(alert.fingerprint);

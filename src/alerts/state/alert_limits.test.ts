@@ -9,6 +9,7 @@ import {
   parseAlertmanagerConfig,
   type StoredAlert,
 } from '../alertmanager/index.ts';
+import { Timeline } from '../alertmanager/testing/timeline.ts';
 import { AlertRecords } from './alert_records.ts';
 
 const alertsOf = (consumer: string, length: number, text = ''): StoredAlert[] =>
@@ -59,4 +60,50 @@ test("a user's alerts do not push another's out of the replicated state", () => 
   const restored = new AlertRecords().restore({ entries: () => state.entries('alert') }, 0);
   assert.ok(restored.length < alerts.length);
   assert.equal(restored[0]?.consumer, 'bank');
+});
+
+/** Two and a half waves, at about 275 bytes for an alert. */
+const alertBytesMax = 250 * 275;
+
+function timelineOf(): { line: Timeline; refused: Set<string> } {
+  const config = parseAlertmanagerConfig(
+    'route: {receiver: r, group_wait: 1s, group_interval: 5s}\nreceivers: [{name: r, webhook_configs: [{url: "http://127.0.0.1:1"}]}]',
+    { file: 'am.yml' },
+  );
+  const refused = new Set<string>();
+  return {
+    line: new Timeline(config, { alertBytesMax, onRefusal: (_, name) => refused.add(name) }),
+    refused,
+  };
+}
+
+const wave = (number: number, times: { resolvedMs?: number; startedMs?: number } = {}) =>
+  Array.from({ length: 100 }, (_, i) => ({ id: `${number}.${i}`, ...times }));
+
+test('churn beyond the limit starts every alert, and announces each resolution once', () => {
+  const { line, refused } = timelineOf();
+  const waveMs = 20_000;
+  for (let number = 0; number < 10; number++) {
+    // As a rule does, this repeats all that have resolved.
+    for (let past = 0; past < number; past++)
+      line.push(...wave(past, { resolvedMs: (number - past - 1) * waveMs, startedMs: waveMs }));
+    for (const alert of wave(number)) line.push(alert);
+    line.pass(waveMs);
+  }
+  const told = line.deliveries.flatMap(({ text }) => text.match(/[+-]\d+\.\d+/g) ?? []);
+  const [firing, resolved] = ['+', '-'].map((sign) => told.filter((one) => one.startsWith(sign)));
+  assert.deepEqual([[...refused], new Set(firing).size, resolved?.length], [[], 1_000, 900]);
+});
+
+test('a resolved alert keeps its room until its receiver has been told, and a refusal names the alert', () => {
+  const { line, refused } = timelineOf();
+  line.push(...wave(0), ...wave(1));
+  line.pass(2_000);
+  line.answer = () => ({ reason: 'serverError', message: '503' });
+  line.push(...wave(0, { resolvedMs: 0, startedMs: 2_000 }), ...wave(2));
+  line.pass(20_000);
+  line.push({ id: 'small', labels: { alertname: 'Small' } });
+  line.answer = () => undefined;
+  const [told = ''] = line.pass(5_000);
+  assert.deepEqual([[...refused], told.match(/ -0\./g)?.length, told.includes('+small')], [['A'], 100, true]);
 });
