@@ -12,6 +12,7 @@ import {
   countAlerts,
   Dispatcher,
   type DispatcherEffect,
+  type DispatcherEvent,
   type DispatcherOptions,
   defaultStartDelayMs,
   type LateSend,
@@ -61,8 +62,8 @@ export type AlertLeaderMessage =
       readonly ticket?: Ticket | undefined;
       readonly replyTo: ReplyTo<void>;
     }
-  | { readonly type: 'retrying'; readonly key: string; readonly message: string }
-  | { readonly type: 'config'; readonly config: AlertmanagerConfig }
+  /** An event of this node, which needs nothing but the dispatcher. */
+  | { readonly type: 'event'; readonly event: DispatcherEvent }
   | { readonly type: 'silences' }
   /** The outcome of a notification that was sent without a quorum. */
   | { readonly type: 'told'; readonly outcome: Outcome; readonly replyTo: ReplyTo<void> }
@@ -73,7 +74,6 @@ export type AlertLeaderMessage =
   | { readonly type: 'count'; readonly replyTo: ReplyTo<AlertCounts> }
   | { readonly type: 'committed'; readonly record: NotificationRecord }
   | { readonly type: 'commitFailed'; readonly record: NotificationRecord; readonly error: unknown }
-  | { readonly type: 'notified'; readonly key: string; readonly failure: NotifyFailure | undefined }
   /** The API's view of alerts or alert groups. */
   | {
       readonly type: 'view';
@@ -144,17 +144,12 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     this.#deps = deps;
     this.#log = deps.restoreLog();
     this.#dispatcher = new Dispatcher({
+      ...deps,
       config: deps.config(),
       log: this.#log,
       silences: deps.silences(),
       startDelayMs: defaultStartDelayMs,
       resumeDelayMs: defaultStartDelayMs,
-      alertBytesMax: deps.alertBytesMax,
-      perAlertnameLimit: deps.perAlertnameLimit,
-      retentionMs: deps.retentionMs,
-      onQuorumLoss: deps.onQuorumLoss,
-      metrics: deps.metrics,
-      onRefusal: deps.onRefusal,
     });
   }
 
@@ -182,11 +177,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
           message.replyTo.ok(undefined);
         else this.#receiveAlerts(message, context);
         break;
-      case 'retrying':
-        this.#step({ kind: 'retrying', key: message.key, message: message.message }, context);
-        break;
-      case 'config':
-        this.#step({ kind: 'config', config: message.config }, context);
+      case 'event':
+        this.#step(message.event, context);
         break;
       case 'silences':
         this.#hasOldSilences = true;
@@ -221,9 +213,6 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       case 'commitFailed':
         context.log.debug({ err: errorText(message.error) }, 'Failed to commit a notification log entry');
         this.#step({ kind: 'commitFailed', record: message.record }, context);
-        break;
-      case 'notified':
-        this.#step({ kind: 'notified', key: message.key, failure: message.failure }, context);
         break;
       case 'view':
         this.#view(message, nowMs);
@@ -303,7 +292,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     );
   }
 
-  #step(event: Parameters<Dispatcher['step']>[0], context: ActorContext<AlertLeaderMessage>): void {
+  #step(event: DispatcherEvent, context: ActorContext<AlertLeaderMessage>): void {
     const nowMs = context.clock.nowMs();
     this.#carryOut(this.#dispatcher.step(event, nowMs), context);
     const dueMs = this.#dispatcher.nextDueMs();
@@ -342,12 +331,14 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
 
   #notify(request: NotifyRequest, context: ActorContext<AlertLeaderMessage>): void {
     const { key } = request.intent;
+    const notified = (failure: NotifyFailure | undefined) =>
+      ({ type: 'event', event: { kind: 'notified', key, failure } }) as const;
     context.pipe(
       this.#deps.notify(request, context.signal, (message) =>
-        context.self.tell({ type: 'retrying', key, message }),
+        context.self.tell({ type: 'event', event: { kind: 'retrying', key, message } }),
       ),
-      (failure) => ({ type: 'notified', key, failure }),
-      (error) => ({ type: 'notified', key, failure: { reason: 'other', message: errorText(error) } }),
+      notified,
+      (error) => notified({ reason: 'other', message: errorText(error) }),
     );
   }
 }

@@ -43,6 +43,7 @@ import {
   type Random,
   retry,
   type Timer,
+  waitWhile,
 } from '../../lib/base/index.ts';
 import { heartbeatLabel } from '../../lib/model/index.ts';
 import {
@@ -68,7 +69,6 @@ const countDeadlineMs = 1_000;
 /** How long a stop waits for requests in flight, and then for their outcomes to be committed. */
 const stopRequestsMs = 15_000;
 const stopOutcomesMs = 3_000;
-const stopPollMs = 20;
 /** Longer than the default `group_interval`, after which a failed notification is tried again. */
 const failureListedMs = 15 * 60_000;
 /** How long a request may take once its integration has been edited. The old URL may never respond. */
@@ -223,7 +223,7 @@ export class AlertService {
 
   /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
   async stop(): Promise<void> {
-    const { cluster, log } = this.#deps;
+    const { cluster, clock, log } = this.#deps;
     this.#isStopping = true;
     const terms = [...this.#terms];
     for (const term of terms) term.drain();
@@ -232,9 +232,10 @@ export class AlertService {
       log.info({}, 'Waiting for notifications in flight before stopping');
       // The next leader sends new notifications meanwhile.
       await cluster.admin.stepDown();
-      await this.#waitWhile(isSending, stopRequestsMs);
+      await waitWhile(clock, isSending, stopRequestsMs);
     }
-    await this.#waitWhile(
+    await waitWhile(
+      clock,
       () =>
         terms.some((term) => term.hasUncommittedOutcomes) ||
         this.#handoff.isSending ||
@@ -244,12 +245,6 @@ export class AlertService {
     this.#isStopped = true;
     for (const term of terms) term.abort();
     this.history.stop();
-  }
-
-  async #waitWhile(isBusy: () => boolean, deadlineMs: number): Promise<void> {
-    const { clock } = this.#deps;
-    const endMs = clock.monotonicMs() + deadlineMs;
-    while (isBusy() && clock.monotonicMs() < endMs) await delay(clock, stopPollMs);
   }
 
   /** Undefined: this node has no alertmanager.yml, and alerts are only shown. */
@@ -263,7 +258,8 @@ export class AlertService {
     before?.notifiers
       .close()
       .catch((error: unknown) => log.warn({ err: errorText(error) }, 'Failed to close notifiers'));
-    if (config !== undefined && this.#actor !== undefined) this.#actor.tell({ type: 'config', config });
+    if (config !== undefined && this.#actor !== undefined)
+      this.#actor.tell({ type: 'event', event: { kind: 'config', config } });
     else this.#reconcile();
     for (const listener of this.#reloadListeners) listener();
     if (before === undefined) void this.#checkLeader();

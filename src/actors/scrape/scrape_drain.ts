@@ -1,10 +1,9 @@
 /** Lets a stopping worker store the scrapes that are in flight. */
-import { type Clock, delay } from '../../lib/base/index.ts';
+import { type Clock, waitWhile } from '../../lib/base/index.ts';
 
 /** Together well below the 10 seconds after which container runtimes kill a process. */
 const responseWaitMs = 3_500;
 const storeWaitMs = 3_000;
-const pollMs = 20;
 
 export class ScrapeDrain {
   /** No further scrape may start. */
@@ -22,13 +21,9 @@ export class ScrapeDrain {
 
   /** `abandon` cancels the scrapes of targets that have not responded in time. */
   async run(clock: Clock, isScraping: () => boolean, abandon: () => void): Promise<void> {
-    const waitWhile = async (isBusy: () => boolean, waitMs: number): Promise<void> => {
-      for (const endMs = clock.monotonicMs() + waitMs; isBusy() && clock.monotonicMs() < endMs; )
-        await delay(clock, pollMs);
-    };
     this.isDraining = true;
-    await waitWhile(isScraping, responseWaitMs);
+    await waitWhile(clock, isScraping, responseWaitMs);
     abandon();
-    await waitWhile(() => this.#storing > 0, storeWaitMs);
+    await waitWhile(clock, () => this.#storing > 0, storeWaitMs);
   }
 }

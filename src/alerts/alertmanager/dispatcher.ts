@@ -158,10 +158,6 @@ export class Dispatcher {
     return this.#config;
   }
 
-  get root(): RouteNode {
-    return this.#root;
-  }
-
   get muting(): Muting {
     return this.#muting;
   }

@@ -22,13 +22,6 @@ export class BadAlertError extends CodedError {
   }
 }
 
-export class LogFormatError extends CodedError {
-  override readonly name = 'LogFormatError';
-  constructor(reason: string) {
-    super('notification_log_format', `notification log snapshot cannot be read: ${reason}`);
-  }
-}
-
 /** A service that asks for a longer wait must not hold back pages for it. */
 export const retryAfterMsMax = 60_000;
 

@@ -29,7 +29,6 @@ export type { DispatcherEffect, DispatcherEvent, NotifyFailure, NotifyRequest } 
 export {
   BadAlertError,
   BadSilenceError,
-  LogFormatError,
   NotifyError,
   SilenceNotFoundError,
 } from './errors.ts';
@@ -44,10 +43,8 @@ export {
   type IntegrationKey,
   type Intent,
   type LogEntry,
-  type LogSnapshot,
   NotificationLog,
   type NotificationRecord,
-  notificationLogVersion,
   type Outcome,
 } from './notification_log.ts';
 export { truncateCharacters } from './notifiers/encoding.ts';

@@ -6,7 +6,6 @@
  * key.
  */
 import { createHash } from 'node:crypto';
-import { LogFormatError } from './errors.ts';
 
 export type NotifyReason =
   | 'first notification'
@@ -14,8 +13,6 @@ export type NotifyReason =
   | 'all alerts resolved'
   | 'some alerts resolved'
   | 'repeat interval elapsed';
-
-export const notificationLogVersion = 1;
 
 /** Entries live at least this long after their last change. */
 export const entryRetentionMs: number = 120 * 3_600_000;
@@ -91,7 +88,6 @@ export type NotificationRecord =
 export type Outcome = NotificationRecord & { readonly kind: 'outcome' };
 
 export interface LogSnapshot {
-  readonly version: number;
   readonly entries: readonly LogEntry[];
   readonly intents: readonly Intent[];
   readonly lastSweepMs: number;
@@ -164,18 +160,13 @@ export class NotificationLog {
 
   snapshot(): LogSnapshot {
     return {
-      version: notificationLogVersion,
       entries: [...this.#entries.values()],
       intents: this.intents,
       lastSweepMs: this.#lastSweepMs,
     };
   }
 
-  /** Throws LogFormatError. */
   static restore(snapshot: LogSnapshot): NotificationLog {
-    if (snapshot.version !== notificationLogVersion) {
-      throw new LogFormatError(`version ${snapshot.version} is not known here`);
-    }
     const log = new NotificationLog();
     for (const entry of snapshot.entries) log.#put(entry);
     for (const intent of snapshot.intents) log.#intents.set(intent.key, intent);

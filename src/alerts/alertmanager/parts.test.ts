@@ -422,10 +422,6 @@ test('the notification log: same records, same state, whatever was snapshotted b
       assert.deepEqual(moved.snapshot(), straight.snapshot());
     }),
   );
-  assert.throws(
-    () => NotificationLog.restore({ version: 9, entries: [], intents: [], lastSweepMs: 0 }),
-    /version 9/,
-  );
 });
 
 test('the webhook message: version 4, common labels, max_alerts with truncatedAlerts', () => {

@@ -14,7 +14,6 @@ import {
   type LogEntry,
   NotificationLog,
   type NotificationRecord,
-  notificationLogVersion,
 } from '../alertmanager/index.ts';
 
 const formatVersion = 1;
@@ -42,7 +41,6 @@ function readState({ key, payload }: KeyedEntry): StoredState {
 export function restoreLog(entries: Pick<KeyedEntries, 'entries'>, isShadow = false): NotificationLog {
   const states = [...entries.entries()].map(readState);
   return NotificationLog.restore({
-    version: notificationLogVersion,
     entries: states.flatMap(({ entry }) =>
       entry === undefined || (isShadowed(entry) && !isShadow) ? [] : [entry],
     ),

@@ -65,6 +65,13 @@ export function delay(clock: Clock, delayMs: number, signal?: AbortSignal): Prom
   });
 }
 
+/** Polls until `isBusy` is false, or `waitMs` have passed. For starts and stops, where a few milliseconds do not matter. */
+export async function waitWhile(clock: Clock, isBusy: () => boolean, waitMs: number): Promise<void> {
+  const pollMs = 20;
+  const endMs = clock.monotonicMs() + waitMs;
+  while (isBusy() && clock.monotonicMs() < endMs) await delay(clock, pollMs);
+}
+
 /** Resolves after `delayMs`, or as soon as the signal is aborted. */
 export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
   return delay(clock, delayMs, signal).catch(() => undefined);

@@ -17,7 +17,7 @@ export {
   sameBytes,
   u32At,
 } from './bytes.ts';
-export { type Clock, delay, endOfTurn, pause, systemClock, type Timer } from './clock.ts';
+export { type Clock, delay, endOfTurn, pause, systemClock, type Timer, waitWhile } from './clock.ts';
 export { ClockSteps, wallOriginMs } from './clock_steps.ts';
 export { freeBuffer, noteStreamed } from './dead_buffers.ts';
 export { CodedError, errorText } from './errors.ts';

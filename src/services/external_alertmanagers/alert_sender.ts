@@ -8,13 +8,13 @@ import { DeliveryFailures } from '../../alerts/state/index.ts';
 import {
   type Clock,
   Counter,
-  delay,
   errorText,
   Gauge,
   type Logger,
   type Problem,
   type Registry,
   Summary,
+  waitWhile,
 } from '../../lib/base/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
 import { hasHeartbeatLabel, Labels, LabelsBuilder } from '../../lib/model/index.ts';
@@ -24,7 +24,6 @@ import type { UnsentAlerts } from './unsent_alerts.ts';
 
 const alertsPerPostMax = 1_000;
 const stopDeadlineMs = 5_000;
-const stopPollMs = 20;
 const failureListedMs = 5 * 60_000;
 
 export interface AlertSenderOptions {
@@ -111,9 +110,7 @@ export class AlertSender {
 
   /** Gives the queues a few seconds to empty. */
   async stop(): Promise<void> {
-    const { clock } = this.#options;
-    const endMs = clock.monotonicMs() + stopDeadlineMs;
-    while (this.#queues.size > 0 && clock.monotonicMs() < endMs) await delay(clock, stopPollMs);
+    await waitWhile(this.#options.clock, () => this.#queues.size > 0, stopDeadlineMs);
     for (const queue of this.#queues.values()) this.#discard(queue, 'the node is stopping');
   }
 

@@ -1,21 +1,13 @@
 /** Discord: posts one embed to a webhook. */
 import { type Decoder, decode } from '../../../lib/config/index.ts';
-import {
-  exactlyOne,
-  integration,
-  type NotifierConfig,
-  named,
-  type Pending,
-  secretUrl,
-} from '../config_common.ts';
+import { integration, type NotifierConfig, named, type Pending } from '../config_common.ts';
 import { omitEmpty } from './encoding.ts';
-import { type Notifier, secretValue } from './notifier.ts';
+import type { Notifier } from './notifier.ts';
+import { checkWebhookUrl, type WebhookUrl, webhookUrlFields, webhookUrlOf } from './webhook_url.ts';
 
 const { field, string } = decode;
 
-export interface DiscordConfig extends NotifierConfig {
-  readonly webhookUrl: string;
-  readonly webhookUrlFile: string;
+export interface DiscordConfig extends NotifierConfig, WebhookUrl {
   readonly content: string;
   readonly title: string;
   readonly message: string;
@@ -26,17 +18,14 @@ export interface DiscordConfig extends NotifierConfig {
 const discordConfig: Decoder<Pending<DiscordConfig>> = integration<DiscordConfig>({
   sendResolved: true,
   fields: {
-    webhookUrl: field('webhook_url', secretUrl),
-    webhookUrlFile: field('webhook_url_file', string),
+    ...webhookUrlFields,
     content: field('content', string),
     title: field('title', string, named('discord.default.title')),
     message: field('message', string, named('discord.default.message')),
     username: field('username', string),
     avatarUrl: field('avatar_url', string),
   },
-  check(own, report) {
-    exactlyOne(own.webhookUrl, own.webhookUrlFile, 'webhook_url', 'webhook_url_file', report);
-  },
+  check: checkWebhookUrl,
 });
 
 const contentLengthMax = 2000;
@@ -54,7 +43,7 @@ export const discord: Notifier<DiscordConfig> = {
       color: notification.isFiring ? red : green,
     };
     await http.request({
-      url: await secretValue(config.webhookUrl, config.webhookUrlFile, 'webhook_url_file'),
+      url: await webhookUrlOf(config),
       json: {
         content: await notification.text(config.content, contentLengthMax),
         embeds: [embed],

@@ -1,20 +1,12 @@
 /** Microsoft Teams connectors: posts a message card. */
 import { type Decoder, decode } from '../../../lib/config/index.ts';
-import {
-  exactlyOne,
-  integration,
-  type NotifierConfig,
-  named,
-  type Pending,
-  secretUrl,
-} from '../config_common.ts';
-import { type Notifier, secretValue } from './notifier.ts';
+import { integration, type NotifierConfig, named, type Pending } from '../config_common.ts';
+import type { Notifier } from './notifier.ts';
+import { checkWebhookUrl, type WebhookUrl, webhookUrlFields, webhookUrlOf } from './webhook_url.ts';
 
 const { field, string } = decode;
 
-export interface MsTeamsConfig extends NotifierConfig {
-  readonly webhookUrl: string;
-  readonly webhookUrlFile: string;
+export interface MsTeamsConfig extends NotifierConfig, WebhookUrl {
   readonly title: string;
   readonly summary: string;
   readonly text: string;
@@ -23,15 +15,12 @@ export interface MsTeamsConfig extends NotifierConfig {
 const msTeamsConfig: Decoder<Pending<MsTeamsConfig>> = integration<MsTeamsConfig>({
   sendResolved: true,
   fields: {
-    webhookUrl: field('webhook_url', secretUrl),
-    webhookUrlFile: field('webhook_url_file', string),
+    ...webhookUrlFields,
     title: field('title', string, named('msteams.default.title')),
     summary: field('summary', string, named('msteams.default.summary')),
     text: field('text', string, named('msteams.default.text')),
   },
-  check(own, report) {
-    exactlyOne(own.webhookUrl, own.webhookUrlFile, 'webhook_url', 'webhook_url_file', report);
-  },
+  check: checkWebhookUrl,
 });
 
 const red = '8C1A1A';
@@ -39,9 +28,10 @@ const green = '2DC72D';
 
 export const msteams: Notifier<MsTeamsConfig> = {
   decoder: () => msTeamsConfig,
-  async send({ webhookUrl, webhookUrlFile, title, summary, text }, notification, http) {
+  async send(config, notification, http) {
+    const { title, summary, text } = config;
     await http.request({
-      url: await secretValue(webhookUrl, webhookUrlFile, 'webhook_url_file'),
+      url: await webhookUrlOf(config),
       json: {
         '@context': 'http://schema.org/extensions',
         type: 'MessageCard',

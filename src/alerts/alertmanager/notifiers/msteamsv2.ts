@@ -1,20 +1,12 @@
 /** Microsoft Teams workflows: posts an adaptive card. */
 import { type Decoder, decode } from '../../../lib/config/index.ts';
-import {
-  exactlyOne,
-  integration,
-  type NotifierConfig,
-  named,
-  type Pending,
-  secretUrl,
-} from '../config_common.ts';
-import { type Notifier, secretValue } from './notifier.ts';
+import { integration, type NotifierConfig, named, type Pending } from '../config_common.ts';
+import type { Notifier } from './notifier.ts';
+import { checkWebhookUrl, type WebhookUrl, webhookUrlFields, webhookUrlOf } from './webhook_url.ts';
 
 const { field, string } = decode;
 
-export interface MsTeamsV2Config extends NotifierConfig {
-  readonly webhookUrl: string;
-  readonly webhookUrlFile: string;
+export interface MsTeamsV2Config extends NotifierConfig, WebhookUrl {
   readonly title: string;
   readonly text: string;
 }
@@ -22,14 +14,11 @@ export interface MsTeamsV2Config extends NotifierConfig {
 const msTeamsV2Config: Decoder<Pending<MsTeamsV2Config>> = integration<MsTeamsV2Config>({
   sendResolved: true,
   fields: {
-    webhookUrl: field('webhook_url', secretUrl),
-    webhookUrlFile: field('webhook_url_file', string),
+    ...webhookUrlFields,
     title: field('title', string, named('msteamsv2.default.title')),
     text: field('text', string, named('msteamsv2.default.text')),
   },
-  check(own, report) {
-    exactlyOne(own.webhookUrl, own.webhookUrlFile, 'webhook_url', 'webhook_url_file', report);
-  },
+  check: checkWebhookUrl,
 });
 
 export const msteamsv2: Notifier<MsTeamsV2Config> = {
@@ -52,7 +41,7 @@ export const msteamsv2: Notifier<MsTeamsV2Config> = {
       msteams: { width: 'full' },
     };
     await http.request({
-      url: await secretValue(config.webhookUrl, config.webhookUrlFile, 'webhook_url_file'),
+      url: await webhookUrlOf(config),
       json: {
         type: 'message',
         attachments: [{ contentType: 'application/vnd.microsoft.card.adaptive', contentUrl: null, content }],
