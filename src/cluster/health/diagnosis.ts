@@ -97,7 +97,6 @@ function ownFinding(report: Dated<HealthReport>, { reports }: Examination): Date
 function linkFindings(fresh: readonly Dated<HealthReport>[], examination: Examination): Dated<Finding>[] {
   const usualMs = usualWait(examination.reports, 'link');
   let links = slowLinks(fresh, examination, usualMs, ({ lastingMs }) => lastingMs);
-  if (links.length === 0) return [];
   // The links of one sick node do not all reach the limit in the same round.
   const suspected = slowLinks(fresh, examination, usualMs, currentMs);
   const findings: Dated<Finding>[] = [];

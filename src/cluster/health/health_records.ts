@@ -16,7 +16,7 @@ export interface HealthRecord extends Finding {
   readonly state: 'demoted' | 'recovered' | Exemption;
   /** For how long the node must be healthy to recover. */
   readonly probationMs: number;
-  /** A demoted node that seems well is a follower again, once in each probation. From cluster version 0.7. */
+  /** A demoted node that seems well is a follower again, once in each probation. */
   readonly trial?: 'running' | 'failed';
   /** Identifies the process that was sick. */
   readonly startedAtMs: number;

@@ -15,6 +15,7 @@ import {
 import { compareBytes, metadataLabels } from '../../lib/model/index.ts';
 import type {
   GlobalConfig,
+  Limits,
   ListedProtocol,
   NameEscapingScheme,
   NameValidationScheme,
@@ -57,16 +58,6 @@ function checkProtocols(names: readonly string[], report: Report): readonly List
   return known;
 }
 
-interface Limits {
-  readonly bodySizeLimitBytes: number;
-  readonly sampleLimit: number;
-  readonly targetLimit: number;
-  readonly labelLimit: number;
-  readonly labelNameLengthLimit: number;
-  readonly labelValueLengthLimit: number;
-  readonly keepDroppedTargets: number;
-}
-
 const limitFields = {
   bodySizeLimitBytes: field('body_size_limit', byteSize),
   sampleLimit: field('sample_limit', uint),
@@ -92,18 +83,10 @@ const inheritableFields = {
   scrapeFailureLogFile: field('scrape_failure_log_file', decode.filePath),
 };
 
-interface RawGlobal extends Limits, Inheritable {
-  readonly scrapeIntervalMs: number;
-  readonly scrapeTimeoutMs: number;
-  readonly evaluationIntervalMs: number;
-  readonly ruleQueryOffsetMs: number;
-  readonly queryLogFile: string;
-  readonly queryMaxSeries: number;
-  readonly queryMaxSamplesRead: number;
-  readonly queryMaxDurationMs: number;
-  readonly externalLabels: Readonly<Record<string, string>>;
-  readonly convertClassicHistogramsToNhcb: boolean;
-  readonly alwaysScrapeClassicHistograms: boolean;
+/** The fields of `Config`, of which those in `Written` have another type until they are checked. */
+type Raw<Config, Written> = Omit<Config, keyof Written> & Written;
+
+interface GlobalAsWritten extends Inheritable {
   readonly scrapeNativeHistograms: boolean | undefined;
   readonly extraScrapeMetrics: boolean | undefined;
 }
@@ -118,7 +101,10 @@ const labelValue: Decoder<string> = decode.fromText('', (text) => {
 });
 
 /** The `global` section. */
-export const globalConfig: ObjectDecoder<GlobalConfig> = decode.section<RawGlobal, GlobalConfig>(
+export const globalConfig: ObjectDecoder<GlobalConfig> = decode.section<
+  Raw<GlobalConfig, GlobalAsWritten>,
+  GlobalConfig
+>(
   {
     scrapeIntervalMs: field('scrape_interval', duration),
     scrapeTimeoutMs: field('scrape_timeout', duration),
@@ -224,31 +210,14 @@ function escapingScheme(
   return found ?? inherited;
 }
 
-/** An entry as written, before it inherits. */
-interface RawScrape<Discovery> extends Limits, Inheritable {
-  readonly jobName: string;
-  readonly honorLabels: boolean;
-  readonly honorTimestamps: boolean;
-  readonly trackTimestampsStaleness: boolean;
-  readonly params: Readonly<Record<string, readonly string[]>>;
-  readonly scrapeIntervalMs: number;
-  readonly scrapeTimeoutMs: number;
+interface EntryAsWritten extends GlobalAsWritten {
   readonly fallbackScrapeProtocol: string;
   readonly alwaysScrapeClassicHistograms: boolean | undefined;
   readonly convertClassicHistogramsToNhcb: boolean | undefined;
-  readonly scrapeNativeHistograms: boolean | undefined;
-  readonly extraScrapeMetrics: boolean | undefined;
-  readonly metricsPath: string;
-  readonly scheme: string;
-  readonly enableCompression: boolean;
-  readonly nativeHistogramBucketLimit: number;
-  readonly nativeHistogramMinBucketFactor: number;
-  readonly httpClientConfig: ScrapeConfig['httpClientConfig'];
-  readonly serviceDiscoveryConfigs: readonly Discovery[];
-  readonly relabelConfigs: ScrapeConfig['relabelConfigs'];
-  readonly metricRelabelConfigs: ScrapeConfig['metricRelabelConfigs'];
-  readonly placementLabels: readonly string[];
 }
+
+/** An entry before it inherits. */
+type RawScrape<Discovery> = Raw<Omit<ScrapeConfig<Discovery>, 'features'>, EntryAsWritten>;
 
 /** An entry that is waiting for `global`: inherits, reports what does not fit, at the entry's own lines. */
 export interface PendingScrapeConfig<Discovery> {

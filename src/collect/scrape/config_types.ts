@@ -23,41 +23,46 @@ export type ScrapeProtocol =
 export type NameValidationScheme = 'utf8' | 'legacy';
 export type NameEscapingScheme = 'allow-utf-8' | 'underscores' | 'dots' | 'values';
 
-/**
- * One scrape job. `Discovery` is the union of discovery sections, which another module defines. A limit of 0 means no
- * limit; an empty path means none.
- */
-export interface ScrapeConfig<Discovery = unknown> {
-  readonly jobName: string;
-  readonly honorLabels: boolean;
-  readonly honorTimestamps: boolean;
-  readonly trackTimestampsStaleness: boolean;
-  readonly params: Readonly<Record<string, readonly string[]>>;
-  readonly scrapeIntervalMs: number;
-  readonly scrapeTimeoutMs: number;
-  readonly scrapeProtocols: readonly ListedProtocol[];
-  readonly fallbackScrapeProtocol: ScrapeProtocol | undefined;
-  readonly alwaysScrapeClassicHistograms: boolean;
-  readonly convertClassicHistogramsToNhcb: boolean;
-  readonly scrapeNativeHistograms: boolean;
-  readonly extraScrapeMetrics: boolean;
-  /** Set by --enable-feature. */
-  readonly features: ScrapeFeatures;
-  readonly scrapeFailureLogFile: string;
-  readonly metricsPath: string;
-  readonly scheme: string;
-  readonly enableCompression: boolean;
+/** 0 means no limit. */
+export interface Limits {
   readonly bodySizeLimitBytes: number;
   readonly sampleLimit: number;
   readonly targetLimit: number;
   readonly labelLimit: number;
   readonly labelNameLengthLimit: number;
   readonly labelValueLengthLimit: number;
-  readonly nativeHistogramBucketLimit: number;
-  readonly nativeHistogramMinBucketFactor: number;
   readonly keepDroppedTargets: number;
+}
+
+/** What a job inherits from `global` unless it sets it. An empty path means none. */
+interface Inherited extends Limits {
+  readonly scrapeIntervalMs: number;
+  readonly scrapeTimeoutMs: number;
+  readonly scrapeProtocols: readonly ListedProtocol[];
+  readonly alwaysScrapeClassicHistograms: boolean;
+  readonly convertClassicHistogramsToNhcb: boolean;
+  readonly scrapeNativeHistograms: boolean;
+  readonly extraScrapeMetrics: boolean;
+  readonly scrapeFailureLogFile: string;
   readonly metricNameValidationScheme: NameValidationScheme;
   readonly metricNameEscapingScheme: NameEscapingScheme;
+}
+
+/** One scrape job. `Discovery` is the union of discovery sections, which another module defines. */
+export interface ScrapeConfig<Discovery = unknown> extends Inherited {
+  readonly jobName: string;
+  readonly honorLabels: boolean;
+  readonly honorTimestamps: boolean;
+  readonly trackTimestampsStaleness: boolean;
+  readonly params: Readonly<Record<string, readonly string[]>>;
+  readonly fallbackScrapeProtocol: ScrapeProtocol | undefined;
+  /** Set by --enable-feature. */
+  readonly features: ScrapeFeatures;
+  readonly metricsPath: string;
+  readonly scheme: string;
+  readonly enableCompression: boolean;
+  readonly nativeHistogramBucketLimit: number;
+  readonly nativeHistogramMinBucketFactor: number;
   readonly httpClientConfig: HttpClientConfig;
   readonly serviceDiscoveryConfigs: readonly Discovery[];
   readonly relabelConfigs: readonly RelabelConfig[];
@@ -67,10 +72,7 @@ export interface ScrapeConfig<Discovery = unknown> {
 }
 
 /** The `global` section, defaults filled in. */
-export interface GlobalConfig {
-  readonly scrapeIntervalMs: number;
-  readonly scrapeTimeoutMs: number;
-  readonly scrapeProtocols: readonly ListedProtocol[];
+export interface GlobalConfig extends Inherited {
   readonly evaluationIntervalMs: number;
   readonly ruleQueryOffsetMs: number;
   readonly queryLogFile: string;
@@ -78,20 +80,6 @@ export interface GlobalConfig {
   readonly queryMaxSeries: number;
   readonly queryMaxSamplesRead: number;
   readonly queryMaxDurationMs: number;
-  readonly scrapeFailureLogFile: string;
   /** `$VAR` and `${VAR}` in values are already expanded. */
   readonly externalLabels: Readonly<Record<string, string>>;
-  readonly bodySizeLimitBytes: number;
-  readonly sampleLimit: number;
-  readonly targetLimit: number;
-  readonly labelLimit: number;
-  readonly labelNameLengthLimit: number;
-  readonly labelValueLengthLimit: number;
-  readonly keepDroppedTargets: number;
-  readonly metricNameValidationScheme: NameValidationScheme;
-  readonly metricNameEscapingScheme: NameEscapingScheme;
-  readonly convertClassicHistogramsToNhcb: boolean;
-  readonly alwaysScrapeClassicHistograms: boolean;
-  readonly scrapeNativeHistograms: boolean;
-  readonly extraScrapeMetrics: boolean;
 }

@@ -21,7 +21,7 @@ export {
   type ScrapeLoopDeps,
   type ScrapeResult,
 } from './loop.ts';
-export { MetadataStore, type MetricMetadata } from './metadata.ts';
+export type { MetricMetadata } from './metadata.ts';
 export {
   createScrapeMetrics,
   type MetadataSize,

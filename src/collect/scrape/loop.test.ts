@@ -256,7 +256,7 @@ test('metadata is kept and forgotten only long after its last mention', async ()
   await loop.scrape(1);
   assert.deepEqual(loop.metadata.list(), [{ family: 'a', type: 'counter', help: 'Line\none', unit: '' }]);
   for (let i = 0; i < 9; i++) await loop.scrape(2 + i);
-  assert.equal(loop.metadata.get('a')?.type, 'counter');
+  assert.equal(loop.metadata.list()[0]?.type, 'counter');
   for (let i = 0; i < 3; i++) await loop.scrape(20 + i);
   assert.equal(loop.metadata.size, 0);
 });
@@ -271,12 +271,12 @@ test('what metadata says last holds, in whatever order and however often the lin
   const told: string[] = [];
   for (let i = 0; i < bodies.length; i++) {
     const { lastError } = await loop.scrape(i + 1);
-    const { type = '', help = '' } = loop.metadata.get('a') ?? {};
+    const { type = '', help = '' } = loop.metadata.list()[0] ?? {};
     told.push(`${lastError}${type} ${help}`);
   }
   const ofOne = 'counter One';
   assert.deepEqual(told, [ofOne, 'gauge Two', ofOne, ofOne, ofOne, ofOne, ofOne]);
-  assert.equal(loop.metadata.get('b')?.type, 'histogram');
+  assert.equal(loop.metadata.list()[1]?.type, 'histogram');
 });
 
 test('texts that change with every scrape are not all kept', async () => {
@@ -284,7 +284,8 @@ test('texts that change with every scrape are not all kept', async () => {
   const loop = await loopOf(bodies);
   for (let i = 0; i < bodies.length; i++) await loop.scrape(i + 1);
   assert.deepEqual(loop.metadata.list(), [{ family: 'a', type: 'gauge', help: 'Scrape 299.', unit: '' }]);
-  assert.ok(loop.metadata.lineCount < 110);
+  // One family may keep 106 lines, and each has about 20 bytes.
+  assert.ok(loop.metadata.bytes < 110 * 20);
 });
 
 test('a target whose series change all the time does not grow the cache', async () => {

@@ -3,6 +3,7 @@
  * exposed and in order: a repeated line costs a comparison, and texts are decoded on demand.
  */
 import { ByteTable } from '../../lib/model/index.ts';
+import { enlarged } from './enlarged.ts';
 import { lineFeed, unescapeHelp, unescapeValue } from './exposition/ascii.ts';
 import type { MetadataKind, MetadataLine } from './exposition/sink.ts';
 
@@ -76,11 +77,6 @@ export class MetadataStore {
   /** Of all lines that are kept. */
   get bytes(): number {
     return this.#texts.keyBytes;
-  }
-
-  /** Lines that are kept, of past texts too. */
-  get lineCount(): number {
-    return this.#texts.size;
   }
 
   /** Starts an exposition; its format is a bit: what is well written in one may be a fault in another. */
@@ -224,16 +220,9 @@ export class MetadataStore {
     }
   }
 
-  /** All families, in the order in which they were first exposed. `limit` 0: no limit. */
-  list(limit = 0): MetricMetadata[] {
-    const count = limit > 0 ? Math.min(limit, this.size) : this.size;
-    return Array.from({ length: count }, (_, id) => this.#describe(id));
-  }
-
-  get(family: string): MetricMetadata | undefined {
-    const name = new TextEncoder().encode(family);
-    const id = this.#names.find(name, 0, name.length);
-    return id < 0 ? undefined : this.#describe(id);
+  /** All families, in the order in which they were first exposed. */
+  list(): MetricMetadata[] {
+    return Array.from({ length: this.size }, (_, id) => this.#describe(id));
   }
 
   #describe(id: number): MetricMetadata {
@@ -260,11 +249,8 @@ function appended(
   parts: readonly number[],
 ): Int32Array<ArrayBuffer> {
   const at = id * parts.length;
-  let room = column;
-  if (at + parts.length > column.length) {
-    room = new Int32Array(Math.ceil((id + 8) * 1.25) * parts.length);
-    room.set(column);
-  }
+  const fits = at + parts.length <= column.length;
+  const room = fits ? column : enlarged(column, Math.ceil((id + 8) * 1.25) * parts.length);
   room.set(parts, at);
   return room;
 }

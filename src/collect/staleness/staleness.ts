@@ -155,8 +155,7 @@ export class Staleness {
   }
 
   listedTarget(shard: number, id: string): TargetWriter | undefined {
-    const text = this.#lists.get(shard, id);
-    const writer = text === undefined ? undefined : decodeWriter(text);
+    const writer = decodeWriter(this.#lists.get(shard, id));
     return writer?.kind === 'target' ? writer : undefined;
   }
 
@@ -225,8 +224,7 @@ export class Staleness {
     this.#running.delete(id);
     if (!isLocal && !this.#lists.owns(shard)) return;
     // A writer that has not run yet does not know its series.
-    const text = instance.lastMs === undefined ? this.#lists.get(shard, id) : undefined;
-    const listed = text === undefined ? undefined : decodeWriter(text);
+    const listed = instance.lastMs === undefined ? decodeWriter(this.#lists.get(shard, id)) : undefined;
     if (listed?.kind === 'target') this.onVanished(listed);
     const writer = listed ?? describe();
     // No node has scraped it. Discovery may withdraw thousands of such targets at once.

@@ -65,7 +65,8 @@ export function heartbeatOf(targetLabels: Labels): LabelsFlat {
 export const heartbeatName = 'scrape_duration_seconds';
 
 /** Undefined for a text that this release cannot use. */
-export function decodeWriter(text: string): Writer | undefined {
+export function decodeWriter(text: string | undefined): Writer | undefined {
+  if (text === undefined) return undefined;
   try {
     const writer = JSON.parse(text) as Writer;
     const hasRuns = writer.kind === 'target' ? writer.heartbeat.length > 0 : writer.kind === 'rule';

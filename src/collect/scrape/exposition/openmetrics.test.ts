@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { RecordingSink, readAll } from '../testing/fixtures.ts';
 import { OpenMetricsReader } from './openmetrics.ts';
 
-function parse(text: string): { lines: string[]; outcome: ReturnType<typeof readAll> } {
+function parse(text: string): { lines: string[] } {
   const sink = new RecordingSink();
-  const outcome = readAll(OpenMetricsReader, new TextEncoder().encode(text), sink);
-  return { lines: sink.lines, outcome };
+  readAll(OpenMetricsReader, new TextEncoder().encode(text), sink);
+  return { lines: sink.lines };
 }
 
 test('timestamps are seconds, exemplars follow their sample, the end is marked', () => {
-  const { lines, outcome } = parse(
+  const { lines } = parse(
     '# HELP a Help.\n# TYPE a counter\n# UNIT a_seconds seconds\na_total 1 1.5\n' +
       'a_total{x="y"} 2 # {trace_id="abc"} 0.5 1.25\na_total{x="z"} 3 4.0 # {} 0.5\n{"q.q"} 4\n# EOF\n',
   );
@@ -25,7 +25,6 @@ test('timestamps are seconds, exemplars follow their sample, the end is marked',
     'exemplar [] 0.5',
     '["q.q"] 4',
   ]);
-  assert.deepEqual(outcome, { samples: 4, exemplars: 2 });
 });
 
 test('what the format forbids is refused', () => {

@@ -51,8 +51,6 @@ const eofLine = [hash, space, 0x45, 0x4f, 0x46];
 const isEof = (body: Uint8Array, at: number): boolean => eofLine.every((byte, i) => body[at + i] === byte);
 
 export class OpenMetricsReader implements ExpositionReader {
-  samples = 0;
-  exemplars = 0;
   #at = 0;
   readonly #body: Uint8Array;
   readonly #sink: ExpositionSink;
@@ -131,7 +129,6 @@ export class OpenMetricsReader implements ExpositionReader {
     if (body[next] !== lineFeed) throw expositionError(body, next, 'expected timestamp or new record');
     if (id === startTimeId) return next + 1;
     numbers[SampleNumber.startTimeMs] = this.#created.size > 0 ? this.#startTimeMs(at) : 0;
-    this.samples++;
     this.#sink.sample(id, numbers);
     if (hasExemplar) {
       const own = this.#exemplarNumbers;
@@ -190,7 +187,6 @@ export class OpenMetricsReader implements ExpositionReader {
       this.#timestamp(valueEnd, end, numbers);
     }
     this.#exemplarPairs = braces.labels;
-    this.exemplars++;
     return end;
   }
 

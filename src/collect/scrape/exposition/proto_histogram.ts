@@ -2,6 +2,7 @@
  * `io.prometheus.client.Histogram` (client_model's metrics.proto): classic buckets, native buckets, or both in one message.
  * One of these is read into again and again; the lists keep their memory.
  */
+
 import {
   CounterResetHint,
   CountList,
@@ -11,6 +12,7 @@ import {
   type Span,
   soundHistogram,
 } from '../../../lib/model/index.ts';
+import { enlarged } from '../enlarged.ts';
 import { type ProtoCursor, Wire } from './proto_cursor.ts';
 import { readTimestampMs } from './proto_exemplar.ts';
 import type { HistogramSource } from './sink.ts';
@@ -214,13 +216,9 @@ export class ProtoHistogram implements HistogramSource {
   }
 
   #growBuckets(): void {
-    const { bounds, cumulative, bucketExemplars } = this;
-    this.bounds = new Float64Array(bounds.length * 2);
-    this.bounds.set(bounds);
-    this.cumulative = new Float64Array(bounds.length * 2);
-    this.cumulative.set(cumulative);
-    this.bucketExemplars = new Uint32Array(bounds.length * 4);
-    this.bucketExemplars.set(bucketExemplars);
+    this.bounds = enlarged(this.bounds);
+    this.cumulative = enlarged(this.cumulative);
+    this.bucketExemplars = enlarged(this.bucketExemplars);
   }
 }
 

@@ -2,6 +2,7 @@
  * `io.prometheus.client.Metric`: one label set with the value of its family's type. Read into the same object again and
  * again. What belongs to other types than the family's is stepped over.
  */
+import { enlarged } from '../enlarged.ts';
 import type { ProtoCursor } from './proto_cursor.ts';
 import { readTimestampMs } from './proto_exemplar.ts';
 import { ProtoHistogram } from './proto_histogram.ts';
@@ -48,10 +49,6 @@ export class ProtoMetric {
   quantiles: Float64Array = new Float64Array(8);
   quantileValues: Float64Array = new Float64Array(8);
   readonly histogram: ProtoHistogram = new ProtoHistogram();
-
-  set isGauge(isGauge: boolean) {
-    this.histogram.isGauge = isGauge;
-  }
 
   /** Throws ExpositionError. */
   read(cursor: ProtoCursor, start: number, end: number, type: MetricType): void {
@@ -136,16 +133,10 @@ export class ProtoMetric {
     if (this.quantileCount === quantilesMax) return;
     const at = this.quantileCount++;
     if (at === this.quantiles.length) {
-      this.quantiles = longer(this.quantiles);
-      this.quantileValues = longer(this.quantileValues);
+      this.quantiles = enlarged(this.quantiles);
+      this.quantileValues = enlarged(this.quantileValues);
     }
     this.quantiles[at] = quantile;
     this.quantileValues[at] = value;
   }
-}
-
-function longer(column: Float64Array): Float64Array<ArrayBuffer> {
-  const copy = new Float64Array(column.length * 2);
-  copy.set(column);
-  return copy;
 }

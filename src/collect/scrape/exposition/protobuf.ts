@@ -4,6 +4,7 @@
  * name, the encoded labels and the kind of series, such as sum or bucket.
  */
 import { decodeUtf8, isValidMetricName } from '../../../lib/model/index.ts';
+import { enlarged } from '../enlarged.ts';
 import { ExpositionError } from '../errors.ts';
 import { backslash } from './ascii.ts';
 import { ExemplarTexts } from './exemplar_texts.ts';
@@ -48,8 +49,6 @@ const kindSuffix: Readonly<Record<SeriesKind, string>> = {
 };
 
 export class ProtobufReader implements ExpositionReader {
-  samples = 0;
-  exemplars = 0;
   readonly #cursor: ProtoCursor;
   readonly #exemplarTexts: ExemplarTexts;
   readonly #sink: ExpositionSink;
@@ -154,7 +153,7 @@ export class ProtobufReader implements ExpositionReader {
     }
     this.#unit = this.#sink.text(body, unit[0], unit[1]) ?? '';
     checkUnit(this.#name, this.#unit, this.#type === 0);
-    this.#metric.isGauge = metricTypes[this.#type] === 'gaugehistogram';
+    this.#metric.histogram.isGauge = metricTypes[this.#type] === 'gaugehistogram';
     this.#metadata('help', name, body.subarray(help[0], help[1]));
     if (unit[1] > unit[0]) this.#metadata('unit', name, body.subarray(unit[0], unit[1]));
     this.#metadata('type', name, type);
@@ -180,10 +179,8 @@ export class ProtobufReader implements ExpositionReader {
   #append(start: number, end: number, at: number): number {
     const next = at + end - start;
     if (next + keyTailBytes > this.#key.length) {
-      const longer = new Uint8Array((next + keyTailBytes) * 2);
-      longer.set(this.#key);
-      this.#key = longer;
-      this.#keyView = new DataView(longer.buffer);
+      this.#key = enlarged(this.#key, (next + keyTailBytes) * 2);
+      this.#keyView = new DataView(this.#key.buffer);
     }
     const key = this.#key;
     const body = this.#cursor.bytes;
@@ -230,7 +227,6 @@ export class ProtobufReader implements ExpositionReader {
   #histogram(): void {
     const { histogram } = this.#metric;
     if (histogram.isNative && this.#options.nativeHistograms) {
-      this.samples++;
       this.#sink.histogram(this.#seriesId(SeriesKind.plain, 0), histogram, this.#numbers);
       this.#nativeExemplars();
       if (!this.#options.classicHistograms || histogram.buckets === 0) return;
@@ -263,12 +259,10 @@ export class ProtobufReader implements ExpositionReader {
     if (end === start) return;
     const { pairs, value, timestampMs } = readExemplar(this.#cursor, start, end, this.#exemplarTexts);
     if (isTimeNeeded && Number.isNaN(timestampMs)) return;
-    this.exemplars++;
     this.#sink.exemplar(pairs, value, timestampMs);
   }
 
   #sample(kind: SeriesKind, bound: number, value: number): void {
-    this.samples++;
     const id = this.#seriesId(kind, bound);
     this.#numbers[SampleNumber.value] = value;
     this.#sink.sample(id, this.#numbers);

@@ -93,8 +93,6 @@ export interface ExpositionSink {
 
 /** An exposition that is read piece by piece. */
 export interface ExpositionReader {
-  readonly samples: number;
-  readonly exemplars: number;
   /**
    * Passes the entries that start in the next `bytes` bytes to the sink, and returns false at the end of the body. Throws
    * ExpositionError, or the error of `sink.define`; the caller must then discard everything that the sink received.

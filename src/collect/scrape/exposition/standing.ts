@@ -117,10 +117,6 @@ export class StandingExposition {
     return new StandingExposition(Uint16Array.from(marks), kept, lines, counts);
   }
 
-  get heldBytes(): number {
-    return this.#marks.byteLength + this.#middles.byteLength;
-  }
-
   /**
    * Writes the values that are kept to `values`, where there is room for one more. False when the body says anything else than
    * the one before did, or in another way.

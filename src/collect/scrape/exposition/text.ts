@@ -37,8 +37,6 @@ const nineDigit = 0x39;
 const int64Max = 2 ** 63;
 
 export class TextReader implements ExpositionReader {
-  samples = 0;
-  readonly exemplars = 0;
   #at = 0;
   readonly #body: Uint8Array;
   readonly #sink: ExpositionSink;
@@ -106,7 +104,6 @@ export class TextReader implements ExpositionReader {
       }
       numbers[1] = timestampMs;
     }
-    this.samples++;
     this.#sink.sample(id, numbers);
     return next;
   }

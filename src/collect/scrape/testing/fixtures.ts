@@ -144,10 +144,9 @@ export function readAll(
   body: Uint8Array,
   sink: ExpositionSink,
   options: ExpositionOptions = plainExposition,
-): { readonly samples: number; readonly exemplars: number } {
+): void {
   const reader = new Reader(body, sink, options);
   while (reader.read(1));
-  return { samples: reader.samples, exemplars: reader.exemplars };
 }
 
 /** Remembers what a parser says, as text. */
