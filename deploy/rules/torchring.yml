@@ -104,7 +104,7 @@ groups:
           summary: The disk of node {{ $labels.instance }} is almost full, or will be within a day.
           runbook: docs/troubleshoot/disks.md#a-disk-is-filling-up
       - alert: TorchringMemoryHigh
-        expr: process_resident_memory_bytes / torchring_memory_limit_bytes > 0.65
+        expr: process_resident_memory_bytes / torchring_memory_limit_bytes > 0.8
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -210,7 +210,7 @@ tests:
   - name: memory close to the first refusals
     input_series:
       - series: process_resident_memory_bytes{job="torchring", instance="a"}
-        values: 600x19 680x20
+        values: 780x19 820x20
       - series: torchring_memory_limit_bytes{job="torchring", instance="a"}
         values: 1000x40
     alert_rule_test:
@@ -220,7 +220,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: torchring, instance: a, severity: warning }
             exp_annotations:
-              summary: "Node a uses 68% of its memory limit."
+              summary: "Node a uses 82% of its memory limit."
               runbook: docs/troubleshoot/samples.md#memory-is-short
 
   - name: too few nodes for an hour, whatever a node without a verdict says

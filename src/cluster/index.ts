@@ -88,6 +88,7 @@ export {
   highestCpuShare,
   idleBytes,
   limitsOf,
+  memoryRoom,
   type ShardReport,
   type SizeReport,
   type SizeReports,

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { roomFor } from '../lib/base/index.ts';
 import { VirtualClock } from '../lib/base/testing/virtual_clock.ts';
 import { freeMemoryBytes } from './free_memory.ts';
-import { MemoryPressure } from './memory_pressure.ts';
+import { MemoryAccount } from './memory_account.ts';
 
 const machine = { '/proc/meminfo': 'MemTotal:    900000 kB\nMemFree:  10 kB\nMemAvailable:     500 kB\n' };
 const freeWith = (files: Record<string, string>) => freeMemoryBytes((path) => files[path] ?? '');
@@ -41,16 +42,17 @@ test('a node that shares memory may take more than an equal part, and refuses wh
   const process = {
     usedBytes: () => used.own,
     bufferBytes: () => 0,
+    threadBytes: () => 0,
     heapShare: () => 0,
     collect: () => undefined,
   };
-  const pressure = new MemoryPressure(1_000, clock, process, () => 1_000 - used.own - used.others);
-  const state = () => [pressure.isLow(), pressure.hasRoomForQuery(100), pressure.limitBytes];
-  assert.deepEqual(state(), [false, true, 875]);
-  used.others = 440;
+  const account = new MemoryAccount(1_000, clock, process, () => 1_000 - used.own - used.others);
+  const state = () => [roomFor('growth', account) <= 0, account.fits('queries', 100), account.limitBytes];
+  assert.deepEqual(state(), [false, true, 650]);
+  used.others = 500;
   clock.advance(1_000);
   assert.deepEqual(state(), [true, false, 450]);
   used.others = 0;
   clock.advance(1_000);
-  assert.deepEqual(state(), [false, true, 1_000]);
+  assert.deepEqual(state(), [false, true, 700]);
 });

@@ -89,10 +89,10 @@ const solitary = [
 ];
 
 /**
- * These run last and alone. One keeps the cores busy for minutes, which starves other clusters. The other takes most of a
+ * These run last and alone. Two keep the cores busy for minutes, which starves other clusters. The third takes most of a
  * node's CPU time away, and checks what the node does with the rest.
  */
-const exclusive = ['test/e2e/limits/owed_memory.test.ts', 'test/e2e/node/drill_load.test.ts'];
+const exclusive = ['test/e2e/limits/{full_cluster,owed_memory}.test.ts', 'test/e2e/node/drill_load.test.ts'];
 
 /** Each group's part of the slow tier is a job of .ci/full. A file is in the first group that matches it. */
 const groups: Readonly<Record<string, readonly string[]>> = {

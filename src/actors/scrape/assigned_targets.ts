@@ -1,7 +1,13 @@
 /** The targets of one job that the control thread has assigned to this worker. Equal targets are scraped once. */
 
 import type { Target } from '../../collect/scrape/index.ts';
-import { fromFlat, type LabelsFlat } from '../../lib/model/index.ts';
+import {
+  fromFlat,
+  type Labels,
+  LabelsBuilder,
+  type LabelsFlat,
+  metricNameLabel,
+} from '../../lib/model/index.ts';
 import { withSharedStrings } from '../shared_strings.ts';
 import type { TargetsUpdate } from '../worker/messages.ts';
 import type { ScrapePool } from './scrape_pool.ts';
@@ -16,6 +22,8 @@ export interface AssignedTarget {
   readonly target: Target | undefined;
 }
 
+type Added = TargetsUpdate['added'][number];
+
 /** The memory of a small target once it has been scraped: its actor, caches, connection and series. */
 const targetBytes = 32 * 1024;
 
@@ -26,17 +34,21 @@ export class AssignedTargets {
   /** The running targets that have not been scraped yet, and so have not taken their memory. */
   unscraped = 0;
   /** The targets that there is no memory or time for, by ID. */
-  readonly refused: Map<number, TargetsUpdate['added'][number]> = new Map();
+  readonly refused: Map<number, Added> = new Map();
   /** Since when there have been refused targets without a break. */
   refusedSinceMs: number | undefined;
   /** Not empty if the job has more targets than its `target_limit`: all of them then fail. */
   refusal = '';
   #pool: ScrapePool;
+  readonly #isStored: (series: Labels) => boolean;
+  /** The refused targets that may have been scraped before, by another node or before a restart. */
+  readonly #unchecked = new Set<number>();
   readonly #byId = new Map<number, AssignedTarget>();
   readonly #byKey = new Map<TargetKey, readonly AssignedTarget[]>();
 
-  constructor(pool: ScrapePool) {
+  constructor(pool: ScrapePool, isStored: (series: Labels) => boolean) {
     this.#pool = pool;
+    this.#isStored = isStored;
   }
 
   get pool(): ScrapePool {
@@ -60,8 +72,12 @@ export class AssignedTargets {
 
   /** Returns the keys of the targets that have changed. */
   apply({ added, removed, refusal }: TargetsUpdate): TargetKey[] {
-    for (const target of added) if (!this.#byId.has(target.id)) this.refused.set(target.id, target);
-    for (const id of removed) this.refused.delete(id);
+    for (const target of added) {
+      if (this.#byId.has(target.id)) continue;
+      this.refused.set(target.id, target);
+      this.#unchecked.add(target.id);
+    }
+    for (const id of removed) this.#dequeue(id);
     const changed = [...this.admit(added.length), ...removed.map((id) => this.#remove(id))].filter(
       (key) => key !== undefined,
     );
@@ -74,13 +90,37 @@ export class AssignedTargets {
   admit(countMax: number): TargetKey[] {
     if (Math.min(this.unscraped, this.#pool.admission.waiting()) > backlogMax) return [];
     const keys: (TargetKey | undefined)[] = [];
-    for (const { id, labels, isLocal } of this.refused.values()) {
-      const promisedBytes = (this.unscraped + keys.length) * targetBytes;
-      if (keys.length === countMax || !this.#pool.admission.mayGrow(targetBytes, promisedBytes)) break;
-      this.refused.delete(id);
+    const take = ({ id, labels, isLocal }: Added): void => {
+      this.#dequeue(id);
       keys.push(this.#add(id, withSharedStrings(labels), isLocal));
+    };
+    const { admission } = this.#pool;
+    const promisedBytes = (): number => (this.unscraped + keys.length) * targetBytes;
+    for (const target of this.refused.values()) {
+      if (keys.length === countMax || !admission.mayGrow(targetBytes, promisedBytes())) break;
+      take(target);
+    }
+    let checks = countMax - keys.length;
+    for (const id of this.#unchecked) {
+      if (checks-- === 0 || !admission.mayResume(targetBytes + promisedBytes())) break;
+      const target = this.refused.get(id) as Added;
+      if (this.#wasScraped(target)) take(target);
+      else this.#unchecked.delete(id);
     }
     return keys.filter((key) => key !== undefined);
+  }
+
+  #dequeue(id: number): void {
+    this.refused.delete(id);
+    this.#unchecked.delete(id);
+  }
+
+  #wasScraped({ labels }: Added): boolean {
+    const target = this.#pool.targetOf(fromFlat(labels));
+    return (
+      target !== undefined &&
+      this.#isStored(new LabelsBuilder(target.publicLabels).set(metricNameLabel, 'up').labels())
+    );
   }
 
   #add(id: number, discovered: LabelsFlat, isLocal: boolean): TargetKey | undefined {

@@ -31,7 +31,13 @@ class World {
   readonly world = testWorld();
   readonly scheduler = this.world.scheduler;
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
-  readonly #hosted = { isMine: () => true, store: () => undefined } as unknown as HostedShards;
+  /** The instances whose series are in the head. */
+  readonly stored = new Set<string>();
+  readonly #store = { hasSeries: (labels: Labels) => this.stored.has(labels.get('instance')) };
+  readonly #hosted = {
+    isMine: () => true,
+    store: () => (this.stored.size > 0 ? this.#store : undefined),
+  } as unknown as HostedShards;
   readonly router = new KeepingRouter(
     this.view,
     this.#hosted,
@@ -61,7 +67,7 @@ class World {
     },
     isConfigPartial: true,
   } as unknown as Staleness;
-  readonly use = { limitBytes: 1e9, share: 0 };
+  readonly use = { limitBytes: 1e9, usedBytes: 0 };
   readonly bodies = { size: 1e8, bodyBytesMax: 1e8 };
   readonly manager = new ScrapeManager(this.view, this.#hosted, this.router, {
     system: this.world.system,
@@ -394,7 +400,7 @@ test('a target that waits for memory may have any job if a relabeling rule can w
     ['__meta_label_app', 'metricRelabelConfigs', 'labelmap', '$1', undefined],
   ] as const) {
     const world = new World();
-    world.use.share = 0.95;
+    world.use.usedBytes = 0.95e9;
     world.own('a');
     await world.configure({
       ...config,
@@ -415,7 +421,7 @@ test('targets that there is no memory for are named in the status, and start whe
       .list()
       .filter(({ severity }) => severity === 'error')
       .map(({ message }) => message);
-  world.use.share = 0.95;
+  world.use.usedBytes = 0.95e9;
   await world.begin(...Array.from({ length: 100 }, (_, i) => `t:${i}`));
   world.manager.synced({ shards: [0], completeJobs: new Set(['j']) });
   const skipped = world.manager
@@ -428,11 +434,25 @@ test('targets that there is no memory for are named in the status, and start whe
   assert.match(String(problems()), /68 of the targets of job "j" cannot be scraped/);
   assert.equal(world.staleness.hasAllTargets('j', 0), false);
   assert.partialDeepStrictEqual(world.manager.skipped(), [{ jobs: ['j'] }]);
-  world.use.share = 0.5;
+  world.use.usedBytes = 0.5e9;
   await world.run(2 * intervalMs);
   assert.deepEqual(world.manager.skipped(), []);
   assert.equal(world.manager.activeTargets().filter(({ health }) => health === 'up').length, 100);
   assert.deepEqual([problems(), world.staleness.hasAllTargets('j', 0)], [[], true]);
+});
+
+test('targets that are taken over pass the new ones that there is no memory for', async () => {
+  const world = new World();
+  const addresses = Array.from({ length: 100 }, (_, i) => `t:${i}`);
+  for (const address of addresses.slice(80)) world.stored.add(address);
+  world.use.usedBytes = 0.95e9;
+  await world.begin(...addresses);
+  await world.run(2 * intervalMs);
+  const scraped = world.router.lines.filter((line) => /^\{?(__name__=")?m\b/.test(line)).join();
+  assert.deepEqual(
+    addresses.slice(79).filter((address) => !scraped.includes(`"${address}"`)),
+    ['t:79'],
+  );
 });
 
 test('a job that is far behind starts no further targets until it has caught up', async () => {

@@ -33,7 +33,7 @@ import {
   type Registry,
   type Timer,
 } from '../../lib/base/index.ts';
-import { ColumnPool, type Labels, TextCache, xxHash64 } from '../../lib/model/index.ts';
+import { ColumnPool, type Labels, placementShard, TextCache, xxHash64 } from '../../lib/model/index.ts';
 import type { ActorSystem, LocalActorRef } from '../../lib/runtime/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -133,6 +133,8 @@ export class ScrapeManager {
   #logs: ReadonlyMap<string, FailureLog> = new Map();
   readonly #drain = new ScrapeDrain();
   readonly #isDemoted = (): boolean => this.#view.isDemoted(this.#view.self);
+  readonly #isStored = (labels: Labels): boolean =>
+    this.#hosted.store(placementShard(labels, this.#view.table.shards.length))?.hasSeries(labels) === true;
   #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
@@ -255,7 +257,8 @@ export class ScrapeManager {
     for (const { jobName: name, targetLimit } of configs) {
       const pool = created.get(name);
       const job =
-        before.get(name) ?? (pool && { name, assigned: new AssignedTargets(pool), running: new Map() });
+        before.get(name) ??
+        (pool && { name, assigned: new AssignedTargets(pool, this.#isStored), running: new Map() });
       if (job === undefined) continue;
       this.#jobs.set(name, job);
       if (pool === undefined) continue;
@@ -495,7 +498,11 @@ export class ScrapeManager {
       version,
       clusterId: this.#view.clusterId,
       onNewSeries,
-      mayGrow: pool.admission.mayGrow,
+      memory: {
+        mayGrow: pool.admission.mayGrow,
+        mayResume: pool.admission.mayResume,
+        isStored: this.#isStored,
+      },
       placement: () => this.#view.placedSince,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,

@@ -222,7 +222,7 @@ test('only refused samples that the target exposed are counted, not injected zer
 
 test('a scrape without memory waits, is shown as skipped and not as down, and runs once there is room', async () => {
   const { scheduler, system } = testWorld();
-  const memory = { bodies: { size: 1e7, bodyBytesMax: 1e7 }, use: { limitBytes: 1e8, share: 0 } };
+  const memory = { bodies: { size: 1e7, bodyBytesMax: 1e7 }, use: { limitBytes: 1e8, usedBytes: 0 } };
   const admission = new ScrapeAdmission(scheduler.clock, undefined, memory);
   const { signal } = new AbortController();
   const other = await admission.ofJob('other').enter(6e6, signal);

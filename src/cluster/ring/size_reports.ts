@@ -1,4 +1,5 @@
 /** What each node reports about its shards and its machine, and the sizes that placement derives from all reports. */
+import { type MemoryClass, roomFor } from '../../lib/base/index.ts';
 import type { ShardTable } from './shard_table.ts';
 import { equalSizes, fillMax, type NodeSize, type ReplicaSize, type Sizes } from './sizes.ts';
 
@@ -22,8 +23,16 @@ export interface SizeReport {
   readonly shards: readonly ShardReport[];
   /** Nodes with the same `id` share the host's memory and cores. */
   readonly host: { readonly id: string; readonly memory: number; readonly cores: number };
-  /** `isRising`: the use was much lower a moment ago, so it may be that of a burst. */
-  readonly memory: { readonly limit: number; readonly used: number; readonly isRising?: boolean };
+  readonly memory: {
+    readonly limit: number;
+    readonly used: number;
+    /** What the other processes of the host leave. Only from a node whose limit follows that. */
+    readonly free?: number;
+    /** The use was much lower a moment ago, so it may be that of a burst. */
+    readonly isRising?: boolean;
+    /** The node refuses work for lack of memory. */
+    readonly isFull?: boolean;
+  };
   readonly cpu: { readonly limit: number; readonly used: number };
   readonly disk: {
     /** Nodes with the same `id` share a file system. */
@@ -42,8 +51,8 @@ export type SizeReports = ReadonlyMap<string, SizeReport>;
 
 /** What a node takes without data. */
 export const idleBytes: number = 150 * 2 ** 20;
-/** Shares of the memory limit: new series are refused from `full` on, and new replicas may take up to `arriving`. */
-const memoryShare = { full: 0.85, arriving: 0.78, ofHost: 0.9, dataMin: 0.25 } as const;
+/** The share of a very small limit that counts as room for series, although `idleBytes` leaves less. */
+const dataShareMin = 0.25;
 /** A measured cost above `planned` is believed only as far as caches and garbage of `slack` bytes cannot explain it. */
 const seriesBytes = { min: 200, planned: 1_500, slack: 400 * 2 ** 20 } as const;
 /** One rule evaluation a minute takes about the CPU of this many series that are scraped every 15 s. */
@@ -54,9 +63,15 @@ export const sumOf = <T>(items: readonly T[], value: (item: T) => number): numbe
 
 export const storedBytes = ({ shards }: SizeReport): number => sumOf(shards, ({ bytes }) => bytes);
 
+/** What work of this class may still take, by the node's own account. */
+export const memoryRoom = (
+  work: MemoryClass,
+  { memory: { limit, used, free = Infinity } }: SizeReport,
+): number => roomFor(work, { limitBytes: Math.min(limit, used + free), usedBytes: used });
+
 /** 1 where the node refuses new series. Its series may cost more than the estimate that all nodes share. */
-export const measuredFullness = ({ memory }: SizeReport): number =>
-  memory.used / (memory.limit * memoryShare.full);
+export const measuredFullness = (report: SizeReport): number =>
+  report.memory.used / (report.memory.used + memoryRoom('growth', report));
 
 /** The node with the lowest cost has the least garbage, and the least memory that former replicas have left behind. */
 export function bytesPerSeries(reports: SizeReports): number {
@@ -151,12 +166,17 @@ function shardSizes(
   return replicas.map((of) => (of === undefined ? mean : sizeOf((field) => largest(of, field))));
 }
 
+/** What the nodes of a host can have together. */
+const hostMemory = ({ host, memory }: SizeReport, onHost: readonly SizeReport[]): number =>
+  Math.min(host.memory, sumOf(onHost, (one) => one.memory.used) + (memory.free ?? Infinity));
+
 /** The node's limits, reduced in proportion where those of a host's nodes add up to more than it has. */
 export function limitsOf(report: SizeReport, all: readonly SizeReport[]): { memory: number; cores: number } {
   const onHost = all.filter(({ host }) => host.id === report.host.id);
   return {
     memory:
-      report.memory.limit * Math.min(1, report.host.memory / sumOf(onHost, ({ memory }) => memory.limit)),
+      report.memory.limit *
+      Math.min(1, hostMemory(report, onHost) / sumOf(onHost, ({ memory }) => memory.limit)),
     cores: report.cpu.limit * Math.min(1, report.host.cores / sumOf(onHost, ({ cpu }) => cpu.limit)),
   };
 }
@@ -187,19 +207,19 @@ export function diskOf(
 function roomOf(report: SizeReport, all: readonly SizeReport[]): Omit<NodeSize, 'stored'> {
   const { memory: limit, cores } = limitsOf(report, all);
   const onHost = all.filter(({ host }) => host.id === report.host.id);
-  const spareOfHost = report.host.memory * memoryShare.ofHost - sumOf(onHost, ({ memory }) => memory.used);
+  const spareOfHost = roomFor('growth', {
+    limitBytes: hostMemory(report, onHost),
+    usedBytes: sumOf(onHost, ({ memory }) => memory.used),
+  });
   const { isBounded, ...disk } = diskOf(report, all);
   const unbounded = equalSizes.node('').capacity.disk;
   return {
     capacity: {
-      memory: Math.max(limit * memoryShare.full - idleBytes, limit * memoryShare.dataMin),
+      memory: Math.max(roomFor('growth', { limitBytes: limit, usedBytes: idleBytes }), limit * dataShareMin),
       disk: isBounded ? unbounded : disk.capacity,
     },
     spare: {
-      memory: Math.min(
-        report.memory.limit * memoryShare.arriving - report.memory.used,
-        spareOfHost / onHost.length,
-      ),
+      memory: Math.min(memoryRoom('spare', report), spareOfHost / onHost.length),
       disk: isBounded ? unbounded : disk.spare,
     },
     ...(isBounded && { retainedBytes: report.disk.retained }),

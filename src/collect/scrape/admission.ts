@@ -7,7 +7,9 @@ import {
   type EntranceObserver,
   endOfTurn,
   type MemoryUse,
+  roomFor,
   type Ticket,
+  unlimitedMemory,
 } from '../../lib/base/index.ts';
 
 export interface ScrapeMemory {
@@ -17,7 +19,7 @@ export interface ScrapeMemory {
 
 const unlimited: ScrapeMemory = {
   bodies: { size: Number.POSITIVE_INFINITY, bodyBytesMax: Number.POSITIVE_INFINITY },
-  use: { limitBytes: Number.POSITIVE_INFINITY, share: 0 },
+  use: unlimitedMemory,
 };
 
 /** A request takes about this much memory, and as much CPU as parsing a body of this size. */
@@ -26,8 +28,6 @@ const requestBytes = 32 * 1024;
 const turnWindow = { targetMs: 50, min: 32 * requestBytes, max: 1_024 * requestBytes };
 /** A scrape keeps its place in the queue, so that all targets of an overloaded job are scraped equally often. */
 const waitMaxMs = 5 * 60_000;
-/** The share of the limit up to which a job may grow: the more it has grown lately, the sooner it is stopped. */
-const growthShare = { fast: 0.85, slow: 0.93 };
 /** A small job must be able to start, whatever fills the memory. */
 const growthBytesMin = 2 ** 20;
 const growthHalfLifeMs = 5 * 60_000;
@@ -59,6 +59,8 @@ export interface JobAdmission {
   enterForPeer(): Ticket;
   /** Whether the job may keep so many more bytes. `promisedBytes` were granted earlier, and are not in use yet. */
   mayGrow(bytes: number, promisedBytes?: number): boolean;
+  /** The same for series that are stored already, as after a takeover or a restart. */
+  mayResume(bytes: number): boolean;
   /** Reports that a scrape was skipped, or a part of it refused. */
   refused(bodyBytes: number): void;
 }
@@ -103,14 +105,15 @@ export class ScrapeAdmission {
       waiting: () => this.#turns.waitingOf(source) + this.#bodies.waitingOf(source),
       enterForPeer: () => this.#bodies.enterAtOnce({ source, cost: requestBytes }),
       mayGrow: (bytes, promisedBytes = 0) => {
-        const [{ limitBytes, share }, atMs] = [this.#use, this.#clock.monotonicMs()];
+        const atMs = this.#clock.monotonicMs();
         const grownBytes = growth.bytes * 0.5 ** ((atMs - growth.atMs) / growthHalfLifeMs);
-        const shareMax = Math.max(growthShare.fast, growthShare.slow - grownBytes / limitBytes);
-        if (grownBytes + bytes > growthBytesMin && share + (bytes + promisedBytes) / limitBytes > shareMax)
-          return false;
+        // The more a job has grown lately, the sooner it is stopped.
+        const roomBytes = Math.max(roomFor('growth', this.#use), roomFor('series', this.#use) - grownBytes);
+        if (grownBytes + bytes > growthBytesMin && bytes + promisedBytes > roomBytes) return false;
         growth = { bytes: grownBytes + bytes, atMs };
         return true;
       },
+      mayResume: (bytes) => bytes <= roomFor('essential', this.#use),
       refused: (bodyBytes) => this.#observer?.refused({ source, cost: requestBytes + bodyBytes }),
     };
   }

@@ -65,6 +65,14 @@ export class ScrapeBatches {
     this.restart();
   }
 
+  /** Between scrapes: empties the cache. Finished batches stay valid. */
+  dropCache(): void {
+    this.#last = undefined;
+    this.#roster.begin(undefined);
+    this.#cache.compact(false);
+    this.#numbering++;
+  }
+
   /** Changes whenever the cache numbers its spellings anew. */
   get numbering(): number {
     return this.#numbering;

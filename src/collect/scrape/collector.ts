@@ -14,6 +14,7 @@ import {
   type WriteBatch,
   withStartZeros,
 } from '../../lib/model/index.ts';
+import type { JobAdmission } from './admission.ts';
 import type { ScrapeBatches } from './batches.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import {
@@ -49,6 +50,11 @@ export interface CacheGrowth {
   metric: string;
 }
 
+/** Decides which series enter a target's cache. */
+export interface CacheMemory extends Pick<JobAdmission, 'mayGrow' | 'mayResume'> {
+  isStored(labels: Labels): boolean;
+}
+
 export interface ScrapeCounts {
   /** Samples in the exposition. */
   scraped: number;
@@ -77,7 +83,10 @@ export class ScrapeCollector implements ExpositionSink {
   unknownSeries = 0;
   /** False once a series was left out of the cache. */
   isCached = true;
-  readonly #mayGrow: ((bytes: number) => boolean) | undefined;
+  #mayGrow = true;
+  /** The cache has taken stored series that there is no memory for, so it must not outlast the scrape. */
+  isOverdrawn = false;
+  readonly #memory: CacheMemory | undefined;
   readonly #cache: SeriesCache;
   readonly #config: ScrapeConfig;
   readonly #labeler: SampleLabeler;
@@ -112,12 +121,12 @@ export class ScrapeCollector implements ExpositionSink {
     metadata: MetadataStore;
     texts: TextCache;
     onNewSeries: ((labels: Labels) => void) | undefined;
-    mayGrow?: ((bytes: number) => boolean) | undefined;
+    memory?: CacheMemory | undefined;
     timestampMs: number;
     nowMs: number;
     sampleAgeMsMax: number;
   }) {
-    this.#mayGrow = deps.mayGrow;
+    this.#memory = deps.memory;
     this.#cache = deps.cache;
     this.#config = deps.config;
     this.#labeler = deps.labeler;
@@ -200,11 +209,16 @@ export class ScrapeCollector implements ExpositionSink {
   }
 
   #hasRoomFor(labels: Labels | undefined, bytes: number): boolean {
-    this.isCached &&= this.#mayGrow?.(bytes) !== false;
-    if (this.isCached) this.growth.bytes += bytes;
-    else if (labels !== undefined && this.growth.refused++ === 0)
-      this.growth.metric = labels.get(metricNameLabel);
-    return this.isCached;
+    const memory = this.#memory;
+    this.#mayGrow &&= memory?.mayGrow(bytes) !== false;
+    if (this.#mayGrow || (labels !== undefined && memory?.isStored(labels) === true)) {
+      this.growth.bytes += bytes;
+      if (!this.#mayGrow) this.isOverdrawn ||= memory?.mayResume(this.growth.bytes) === false;
+      return true;
+    }
+    this.isCached = false;
+    if (labels !== undefined && this.growth.refused++ === 0) this.growth.metric = labels.get(metricNameLabel);
+    return false;
   }
 
   text(body: Uint8Array, start: number, end: number): string | undefined {

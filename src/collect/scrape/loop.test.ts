@@ -356,7 +356,7 @@ test('without memory for new series the known ones are stored, and the new ones 
     const client = clientOf(['a 1\n', ...Array(5).fill('b 2\na 1\nc 3\n')]);
     const loop = await loopOver('h:1', scrapeConfig({ convertClassicHistogramsToNhcb }), {
       client,
-      mayGrow: () => hasRoom,
+      memory: { mayGrow: () => hasRoom, mayResume: () => true, isStored: () => false },
     });
     await loop.scrape(1);
     hasRoom = false;
@@ -373,9 +373,32 @@ test('without memory for new series the known ones are stored, and the new ones 
   }
 });
 
+test('stored series get their samples after a takeover, even without memory for their cache', async () => {
+  for (const convertClassicHistogramsToNhcb of [false, true]) {
+    let hasRoom = false;
+    const loop = await loopOver('h:1', scrapeConfig({ convertClassicHistogramsToNhcb }), {
+      client: clientOf(Array(8).fill('a 1\nnew 2\nc 3\n')),
+      memory: {
+        mayGrow: () => false,
+        mayResume: () => hasRoom,
+        isStored: (labels) => labels.get('__name__') !== 'new',
+      },
+    });
+    for (let timeMs = 1; timeMs <= 8; timeMs++) {
+      hasRoom = timeMs > 4;
+      const result = await loop.scrape(timeMs);
+      assert.deepEqual(
+        [samples(result), result.growth?.refused, loop.cachedSpellings],
+        [[`a 1 @${timeMs}`, `c 3 @${timeMs}`], 1, hasRoom ? 2 : 0],
+      );
+    }
+  }
+});
+
 test('series that there is no memory for still count towards sample_limit', async () => {
   const client = clientOf(['a 1\nb 2\nc 3\n']);
-  const loop = await loopOver('h:1', scrapeConfig({ sampleLimit: 2 }), { client, mayGrow: () => false });
+  const memory = { mayGrow: () => false, mayResume: () => false, isStored: () => false };
+  const loop = await loopOver('h:1', scrapeConfig({ sampleLimit: 2 }), { client, memory });
   assert.equal((await loop.scrape(1)).lastError, 'sample limit exceeded');
 });
 

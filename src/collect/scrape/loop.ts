@@ -23,7 +23,13 @@ import {
 } from '../../lib/model/index.ts';
 import type { ScrapeTicket } from './admission.ts';
 import { ScrapeBatches } from './batches.ts';
-import { type CacheGrowth, ScrapeCollector, type ScrapeCounts, type UnconfirmedSample } from './collector.ts';
+import {
+  type CacheGrowth,
+  type CacheMemory,
+  ScrapeCollector,
+  type ScrapeCounts,
+  type UnconfirmedSample,
+} from './collector.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { isSkipped, ScrapeError } from './errors.ts';
 import { acceptHeader, type ExpositionFormat, expositionFormat } from './exposition/content_type.ts';
@@ -62,8 +68,8 @@ export interface ScrapeLoopDeps {
   readonly columns?: ColumnPool;
   /** Called when a series to which staleness applies is exposed for the first time, or again. */
   readonly onNewSeries?: ((labels: Labels) => void) | undefined;
-  /** Whether the series cache may take so many more bytes. */
-  readonly mayGrow?: (bytes: number) => boolean;
+  /** Default: the series cache has no limit. */
+  readonly memory?: CacheMemory;
   /** Changes when series are placed in other shards, where a scrape must then create them again. */
   readonly placement?: () => unknown;
   /** Called for each failed request. */
@@ -305,7 +311,7 @@ export class ScrapeLoop {
     } else this.#abandon(addStale);
     const result = this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
     if (this.#format?.format !== 'protobuf')
-      this.#standing?.note(body, collector.isRepeated && this.metadata.isSettled);
+      this.#standing?.note(body, collector.isRepeated && !collector.isOverdrawn && this.metadata.isSettled);
     return result;
   }
 
@@ -396,8 +402,11 @@ export class ScrapeLoop {
       collector.addReport(index, labels, value),
     );
     this.#count(counts, durationMs, bodyBytes, error);
+    const batch = collector.batch();
+    const reportAdded = unconfirmed && this.#addedReporter(unconfirmed, counts.seriesAdded, timestampMs);
+    if (collector.isOverdrawn) this.#dropCache();
     return {
-      batch: collector.batch(),
+      batch,
       health: isUp ? 'up' : 'down',
       lastError: isUp ? '' : errorText(error),
       timestampMs,
@@ -407,8 +416,15 @@ export class ScrapeLoop {
       bodyBytes,
       exposedSamples: collector.exposedSamples,
       zeros: collector.zeros,
-      reportAdded: unconfirmed && this.#addedReporter(unconfirmed, counts.seriesAdded, timestampMs),
+      reportAdded,
     };
+  }
+
+  /** The next scrape is parsed like a first one, and marks no series stale. */
+  #dropCache(): void {
+    this.#batches.dropCache();
+    this.#standing?.forget();
+    this.#scrapesBegun++;
   }
 
   /** As in Prometheus, a series stays new until a sample of it is stored. */
@@ -438,7 +454,7 @@ export class ScrapeLoop {
       labeler: this.#labeler,
       metadata: this.metadata,
       texts: this.#texts,
-      mayGrow: this.#deps.mayGrow,
+      memory: this.#deps.memory,
       onNewSeries: this.#deps.onNewSeries,
       timestampMs,
       nowMs: this.#deps.clock.nowMs(),

@@ -271,8 +271,8 @@ export class SeriesCache {
     return this.#keys.size > this.#lastGoodEntries * growthFactorMax + growthCountMax;
   }
 
-  /** Between scrapes: forgets spellings that the last one didn't hold, and series without any. Series get new numbers. */
-  compact(): void {
+  /** Between scrapes: forgets spellings that the last one didn't hold, or else all, and series without any. Series get new numbers. */
+  compact(keepsLast = true): void {
     const old = {
       seriesOf: this.#seriesOf,
       lastScrape: this.#lastScrape,
@@ -287,7 +287,7 @@ export class SeriesCache {
     this.untimedExemplars = new Map();
     const kept: number[] = [];
     this.#keys = this.#keys.retain((entry) => {
-      const isKept = old.lastScrape[entry] === this.#scrape - 1;
+      const isKept = keepsLast && old.lastScrape[entry] === this.#scrape - 1;
       if (isKept) kept.push(entry);
       return isKept;
     });

@@ -1,10 +1,17 @@
-export { type Capacity, type DelayLimits, DelayWindow, type MemoryUse } from './admission/capacity.ts';
+export { type Capacity, type DelayLimits, DelayWindow } from './admission/capacity.ts';
 export {
   Entrance,
   type EntranceObserver,
   OverloadError,
   type Ticket,
 } from './admission/entrance.ts';
+export {
+  type MemoryClass,
+  type MemoryUse,
+  marginBytes,
+  roomFor,
+  unlimitedMemory,
+} from './admission/memory_room.ts';
 export { overloadReporter, type WorkKind } from './admission/overload_report.ts';
 export { AssertionError, assert } from './assert.ts';
 export {

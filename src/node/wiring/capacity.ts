@@ -22,7 +22,9 @@ export function wireCapacity(context: ClusterContext, rules: RuleManager, applie
     const reporter = new SizeReporter({
       ...context,
       retention,
-      onVacated: (bytes) => context.memory?.discount(() => bytes),
+      onVacated: (bytes) => {
+        if (context.memory) context.memory.slack = { vacatedBytes: () => bytes };
+      },
       rulesPerMinute: () => rules.evaluationsPerMinute(),
       minFreeBytes: settings.minFreeBytes ?? 0,
     });

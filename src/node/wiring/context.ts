@@ -21,7 +21,7 @@ import type { ResourceUse } from '../../services/health/index.ts';
 import { QueryLog } from '../../services/usage/index.ts';
 import type { MoveBudget } from '../../storage/replication/index.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
-import { type MemoryPressure, memoryPressure } from '../memory_pressure.ts';
+import { type MemoryAccount, memoryAccount } from '../memory_account.ts';
 import { version } from '../version.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 import { createEntrances, type Entrances } from './entrances.ts';
@@ -43,7 +43,7 @@ export interface NodeContext extends Environment {
   readonly system: ActorSystem;
   readonly workers: LocalWorkers;
   /** Undefined without a memory limit. */
-  readonly memory: MemoryPressure | undefined;
+  readonly memory: MemoryAccount | undefined;
   readonly entrances: Entrances;
   readonly discoveryDeps: DiscoveryDeps;
   readonly queryMetrics: QueryMetrics;
@@ -82,7 +82,7 @@ export function createContext(environment: Environment): NodeContext {
   const memory =
     settings.memoryLimitBytes === undefined
       ? undefined
-      : memoryPressure(settings.memoryLimitBytes, settings.isMemoryShared, clock);
+      : memoryAccount(settings.memoryLimitBytes, settings.isMemoryShared, clock);
   const queryMetrics = new QueryMetrics(registry, flags.queryMaxConcurrency);
   return {
     ...environment,

@@ -8,7 +8,7 @@ import { type Entrance, Registry, silentLogger } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { admitRequests, limitRequests, needs, queuedAs, senderOf } from '../../server/api/index.ts';
-import { MemoryPressure } from '../memory_pressure.ts';
+import { MemoryAccount } from '../memory_account.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 import { createEntrances } from './entrances.ts';
 
@@ -17,16 +17,17 @@ const collector = 'opentelemetry-collector-contrib/0.165.0';
 
 function entrancesOf(limitBytes: number, usedShare = 0) {
   const clock = new VirtualClock();
-  const pressure = new MemoryPressure(limitBytes, clock, {
+  const account = new MemoryAccount(limitBytes, clock, {
     usedBytes: () => limitBytes * usedShare,
     bufferBytes: () => 0,
+    threadBytes: () => 0,
     heapShare: () => 0,
     collect: () => undefined,
   });
   const settings = { layout: { workers: 2 } } as WorkerSettings;
   return {
     clock,
-    ...createEntrances(settings, { clock, log: silentLogger, registry: new Registry() }, pressure),
+    ...createEntrances(settings, { clock, log: silentLogger, registry: new Registry() }, account),
   };
 }
 
@@ -39,7 +40,7 @@ test('uploads and unsent responses get an eighth of the memory limit, and less a
   for (const name of ['uploads', 'unretriedUploads', 'responses'] as const) {
     const mebibytes = (usedShare: number) =>
       fill(entrancesOf(1024 * mebibyte, usedShare)[name], mebibyte) / mebibyte;
-    assert.deepEqual([0, 0.75, 0.95].map(mebibytes), [128, 51, 16], name);
+    assert.deepEqual([0, 0.75, 0.95].map(mebibytes), [128, 58, 16], name);
   }
   assert.equal(entrancesOf(1024 * mebibyte).bodyBytesMax, 256 * mebibyte);
 });

@@ -10,7 +10,7 @@ import {
   type WorkKind,
 } from '../../lib/base/index.ts';
 import { type RequestEntrances, requestCost } from '../../server/api/index.ts';
-import { bodyMemory, type MemoryPressure } from '../memory_pressure.ts';
+import { bodyMemory, type MemoryAccount } from '../memory_account.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 
 export interface Entrances extends RequestEntrances {
@@ -24,10 +24,10 @@ const lateMs = 2_000;
 export function createEntrances(
   { layout }: Pick<WorkerSettings, 'layout'>,
   deps: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
-  pressure?: MemoryPressure,
+  account?: MemoryAccount,
 ): Entrances {
   const { clock } = deps;
-  const memory = bodyMemory(pressure);
+  const memory = bodyMemory(account);
   const window = (targetMs: number, min: number): DelayLimits => ({
     targetMs,
     min,

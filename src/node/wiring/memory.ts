@@ -1,20 +1,49 @@
-/** Tells the other nodes when this one is close to its memory limit. */
-import { repeat } from '../../lib/base/index.ts';
+/** Reports the node's memory account: to the status, and to the owners of the shards that this node follows. */
+import { Gauge, type Problem, Problems, repeat, roomFor } from '../../lib/base/index.ts';
+import type { MemoryAccount } from '../memory_account.ts';
 import type { ClusterContext } from './context.ts';
 
 const intervalMs = 500;
 /** A collection often ends the pressure for a moment. */
 const calmMs = 10_000;
+const logIntervalMs = 60_000;
 
-export function wireMemory({ memory, cluster, workers, clock, onStop }: ClusterContext): void {
+export function wireMemory({ memory, cluster, workers, clock, log, registry, onStop }: ClusterContext): void {
   if (memory === undefined || workers.layout.workers === 0) return;
-  let [isMemoryLow, lowUntilMs] = [false, 0];
+  new Gauge({
+    name: 'torchring_memory_limit_bytes',
+    help: 'The memory limit that the node works with.',
+    registers: [registry],
+    collect() {
+      this.set(memory.limitBytes);
+    },
+  });
+  Problems.of(registry).watch(() => (roomFor('queries', memory) > 0 ? [] : [problemOf(memory)]));
+  let [isMemoryLow, lowUntilMs, logAgainMs] = [false, 0, 0];
   const timer = repeat(clock, intervalMs, () => {
     const nowMs = clock.monotonicMs();
-    if (memory.isLow()) lowUntilMs = nowMs + calmMs;
+    // A margin before this node rations its own series, because the news takes seconds to reach the owners.
+    const isLow = roomFor('queries', memory) <= 0;
+    if (isLow) lowUntilMs = nowMs + calmMs;
+    if (isLow && nowMs >= logAgainMs) {
+      logAgainMs = nowMs + logIntervalMs;
+      log.warn({}, problemOf(memory).message);
+    }
     if (isMemoryLow === nowMs < lowUntilMs) return;
     isMemoryLow = !isMemoryLow;
     cluster.members.announce({ isMemoryLow });
   });
   onStop(() => timer.cancel());
+}
+
+function problemOf(memory: MemoryAccount): Problem {
+  const shared = Number.isFinite(memory.sharedFreeBytes) ? ', which it shares with other processes,' : '';
+  const message = `The node is close to its memory limit of ${Math.round(memory.capBytes / 2 ** 20)} MiB${shared} and refuses heavy queries`;
+  return roomFor('growth', memory) > 0
+    ? { code: 'memory_pressure', severity: 'warning', message }
+    : {
+        code: 'memory_pressure',
+        severity: 'error',
+        message: `${message}, and new series from sources that grow fast`,
+      };
 }

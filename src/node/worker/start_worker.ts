@@ -20,7 +20,16 @@ import {
   writerNotes,
 } from '../../actors/index.ts';
 import type { createHttpClient } from '../../collect/scrape/index.ts';
-import { type Clock, type Logger, NodeClock, type Random, Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  type Logger,
+  type MemoryUse,
+  NodeClock,
+  type Random,
+  Registry,
+  roomFor,
+  unlimitedMemory,
+} from '../../lib/base/index.ts';
 import { CallHandlers, callThread } from '../../lib/calls/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
 import type { ListenerOptions, openListener as OpenListener, OpenPorts, Serve } from '../../lib/rpc/index.ts';
@@ -104,7 +113,7 @@ import {
   type StoreSettings,
 } from '../../storage/tsdb/index.ts';
 import { maintainLabelCache } from './label_cache_upkeep.ts';
-import { guardMemory } from './memory_guard.ts';
+import { guardMemory, slackOf } from './memory_guard.ts';
 
 /** A worker's startup settings; survives a structured clone. */
 export interface WorkerSettings {
@@ -191,7 +200,7 @@ export async function startWorker(
   const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const view = new ClusterView(nodeId, layout.shards, clock);
-  const { hasRoom, memory, reserve, quotas, scrapeMemory } = guardMemory(index, view, settings, {
+  const { hasRoom, memory, reserve, quotas, scrapeMemory } = guardMemory(view, settings, {
     clock,
     log,
     registry,
@@ -200,8 +209,6 @@ export async function startWorker(
     { ...settings, workerIndex: index, reserve, quotas, ...diskAccess(settings, deps) },
     { clock, log, registry },
   );
-  // The other workers have probably given away as much.
-  memory?.discount(() => layout.workers * hosted.directories.reduce((sum, one) => sum + one.vacatedBytes, 0));
   const tracer = new Tracing({ nodeId, version, log, registry });
   const calls = new CallHandlers(clock);
   const reportGap = (gap: KnownGap) =>
@@ -235,7 +242,7 @@ export async function startWorker(
     unlistedFromMs,
   });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
-  const spareBytes = (): number => (memory?.spareBytes ?? Infinity) / layout.workers;
+  const spareBytes = (): number => Math.max(0, roomFor('growth', memory ?? unlimitedMemory)) / layout.workers;
   const replication = new Replication(view, hosted, {
     ...sharding,
     system,
@@ -245,6 +252,7 @@ export async function startWorker(
   });
   const antiEntropy = new AntiEntropy({ ...sharding, router });
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);
+  if (memory !== undefined) memory.slack = slackOf(hosted, cache, layout.workers);
   const parts = {
     connections,
     peers,
@@ -257,7 +265,7 @@ export async function startWorker(
     view,
     hosted,
     router,
-    ...receiveWrites({ ...sharding, router }, settings),
+    ...receiveWrites({ ...sharding, router }, memory, settings),
     handOver,
     deletionFence: new DeletionFence(view, hosted, clock),
     isTableCurrent: totals.isTableCurrent,
@@ -332,11 +340,12 @@ function restarter({ onRepairNeeded }: WorkerDeps): (path: string) => void {
 
 function receiveWrites(
   parts: Pick<Parts, 'view' | 'router' | 'clock' | 'registry' | 'log'>,
-  { memoryLimitBytes = 0, layout }: WorkerSettings,
+  use: MemoryUse | undefined,
+  { layout: { workers } }: WorkerSettings,
 ) {
-  const memoryBytes = memoryLimitBytes / layout.workers;
-  const partWriter = new PartWriter({ ...parts, memoryBytes });
-  const received = new ReceivedWrites(parts.view, parts.router, parts.clock, memoryBytes);
+  const memory = use && { use, workers };
+  const partWriter = new PartWriter({ ...parts, memory });
+  const received = new ReceivedWrites(parts.view, parts.router, parts.clock, memory);
   reportCacheBytes(parts.registry, [partWriter.decoders, received.refs]);
   return { partWriter, received };
 }

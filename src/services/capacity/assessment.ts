@@ -3,6 +3,7 @@ import {
   bytesPerSeries,
   fillMax,
   limitsOf,
+  memoryRoom,
   type Resource,
   resources,
   type Scenario,
@@ -34,6 +35,8 @@ export interface Assessment
     'scarcest' | 'series' | 'moreSeries' | 'nodesNeeded' | 'diskForecast' | 'oversizedShards'
   > {
   readonly nodeLoss: Loss;
+  /** The nodes that refuse work for lack of memory. */
+  readonly fullNodes: readonly string[];
   /** The resource that sets `nodesNeeded`. */
   readonly neededFor: CapacityResource;
   /** Whether the CPU use is high enough to count towards `moreSeries`. */
@@ -64,13 +67,19 @@ export function* assess(scenario: Scenario): Steps<Assessment> {
     nodes: nodesFor(supply, facts.copies),
   }));
   if (nodeLoss.outcome === 'no_room') needs.push({ resource: nodeLoss.lacking, nodes: ids.length + 1 });
+  const fullNodes = ids.filter((id) => scenario.report(id).memory.isFull);
+  // A further node relieves the others only once there are more nodes than replicas.
+  if (fullNodes.length > 0) needs.push({ resource: 'memory', nodes: Math.max(ids.length, facts.copies) + 1 });
+  // The estimates count series alone, so they must not promise memory that something else has taken.
+  const freeBytes = fullNodes.length > 0 ? 0 : sumOf(scenario.reports, (one) => memoryRoom('growth', one));
+  const seriesInFreeBytes = freeBytes / copies / bytesPerSeries(facts.reports);
   const most = needs.reduce((a, b) => (b.nodes > a.nodes ? b : a));
   const moreSeries = (nodes: number): number => {
     const known = supplies.filter(({ perSeries }) => perSeries > 0);
     const counts = known.map(
       (one) => (roomIn(one.ofNodes.slice(0, nodes), copies) - one.demand) / one.perSeries,
     );
-    return Math.floor(Number(Math.max(0, Math.min(...counts)).toPrecision(2)));
+    return Math.floor(Number(Math.max(0, Math.min(seriesInFreeBytes, ...counts)).toPrecision(2)));
   };
   return {
     scarcest: scarcestOf(scenario),
@@ -81,6 +90,7 @@ export function* assess(scenario: Scenario): Steps<Assessment> {
     nodesNeeded: most.nodes,
     neededFor: most.resource,
     nodeLoss,
+    fullNodes,
     diskForecast:
       laterBytes === undefined ? null : { days: forecastDays, bytes: Math.round(laterBytes * copies) },
     oversizedShards: scenario.oversizedShards,

@@ -126,6 +126,14 @@ test("the time until a node's disk is full follows from the same forecast", () =
   assert.deepEqual([days(4 * gib), days(undefined)], [null, null]);
 });
 
+test('a cluster in which one node refuses work for lack of memory needs a node', () => {
+  const full = scenarioOf(machines(3), shards({ series: 10, bytes: gib }), (report) => ({
+    ...report,
+    memory: { ...report.memory, isFull: report.host.id === 'n2' },
+  }));
+  assert.match(textOf(full), /Add 1 node, or more memory.*no room to spare.*lack of memory: n2/);
+});
+
 test('nodes on one machine count its memory and its disk once', () => {
   const shared = scenarioOf(machines(3), shards({ series: 10, bytes: 1.5 * gib }), (report) => ({
     ...report,

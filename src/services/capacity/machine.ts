@@ -2,7 +2,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { availableParallelism, cpus, hostname, totalmem } from 'node:os';
 import type { SizeReport } from '../../cluster/index.ts';
-import type { MemoryUse } from '../../lib/base/index.ts';
+import { type MemoryUse, roomFor } from '../../lib/base/index.ts';
 
 export interface Machine {
   readonly host: SizeReport['host'];
@@ -27,7 +27,7 @@ function hostId(): string {
 export function systemMachine(
   dataPath: string,
   quotaCores: number,
-  memory: (MemoryUse & { readonly capBytes: number }) | undefined,
+  memory: (MemoryUse & { readonly capBytes: number; readonly sharedFreeBytes: number }) | undefined,
 ): Machine {
   return {
     host: { id: hostId(), memory: totalmem(), cores: cpus().length || availableParallelism() },
@@ -40,6 +40,11 @@ export function systemMachine(
     memory: () =>
       memory === undefined
         ? { limit: totalmem(), used: process.memoryUsage.rss() }
-        : { limit: memory.capBytes, used: Math.round(memory.share * memory.limitBytes) },
+        : {
+            limit: memory.capBytes,
+            used: Math.round(memory.usedBytes),
+            ...(Number.isFinite(memory.sharedFreeBytes) && { free: Math.round(memory.sharedFreeBytes) }),
+            isFull: roomFor('queries', memory) <= 0,
+          },
   };
 }

@@ -24,6 +24,8 @@ const burst = { share: 0.2, periodMs: 120_000 } as const;
 const cpuPeriodMs = 300_000;
 /** Smaller relative changes are not reported, so a steady node sends nothing. */
 const noise = 0.03;
+/** The memory that other programs leave is never steady. */
+const freeNoise = 0.1;
 
 interface Deps {
   readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'raft' | 'shards'>;
@@ -171,7 +173,8 @@ export class SizeReporter {
 
   #read(series: number): Pick<SizeReport, 'memory' | 'cpu'> {
     const { machine, workers, clock } = this.#deps;
-    const { limit, used } = machine.memory();
+    const memory = machine.memory();
+    const { limit, used } = memory;
     const now = { atMs: clock.monotonicMs(), series, memoryBytes: used, cpuMs: machine.cpuMs() };
     const recent = [...this.#readings.filter(({ atMs }) => now.atMs - atMs <= cpuPeriodMs), now];
     if (now.atMs - (this.#readings.at(-1)?.atMs ?? -Infinity) >= pauseMs.afterTable) this.#readings = recent;
@@ -186,7 +189,7 @@ export class SizeReporter {
     // The CPU time is spread over at least a minute, so that the busy seconds after a start do not count as load.
     const cores = (now.cpuMs - first.cpuMs) / Math.max(memoryPeriodMs, now.atMs - first.atMs);
     return {
-      memory: { limit, used: lowest, isRising },
+      memory: { ...memory, used: lowest, isRising },
       cpu: {
         limit: Math.min(machine.cores, workers.layout.workers + 1),
         used: Math.round(cores * 1000) / 1000,
@@ -202,6 +205,7 @@ function hasChanged(before: SizeReport, now: SizeReport): boolean {
       host.id,
       memory.limit,
       memory.isRising,
+      memory.isFull,
       cpu.limit,
       disk.id,
       disk.reserve,
@@ -225,6 +229,8 @@ function hasChanged(before: SizeReport, now: SizeReport): boolean {
     differs('laterBytes', negligibleBytes) ||
     Math.abs(before.disk.free - now.disk.free) > noise * diskBytes ||
     Math.abs(before.memory.used - now.memory.used) > noise * now.memory.limit ||
+    Math.abs((before.memory.free ?? 0) - (now.memory.free ?? 0)) >
+      freeNoise * (now.memory.used + (now.memory.free ?? 0)) ||
     Math.abs(before.cpu.used - now.cpu.used) > noise * now.cpu.limit
   );
 }

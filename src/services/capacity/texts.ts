@@ -74,6 +74,8 @@ export function verdictTexts(
   const details = [
     `The scarcest resource is ${names[scarcest.resource]}: ${scarcest.node} uses ${percent(scarcest.used)} of its capacity`,
     `The cluster has ${number(series)} series. ${moreSeries === 0 ? 'It has no room to spare for more' : `About ${number(moreSeries)} more fit${assessment.countsCpu ? '' : ' in memory and on disk'}${withHeadroom}`}`,
+    assessment.fullNodes.length > 0 &&
+      `Nodes that refuse work for lack of memory: ${assessment.fullNodes.join(', ')}`,
     lossText(nodeLoss, 'node'),
     zoneLoss !== undefined && lossText(zoneLoss, 'zone'),
     forecastText(scenario, assessment),

@@ -5,7 +5,16 @@
 import { type LargeTarget, largeTargetsCall } from '../../actors/index.ts';
 import { neverMs, putJson } from '../../alerts/state/index.ts';
 import { type ClusterParts, type EntryUpdate, spreadKey, spreadRules } from '../../cluster/index.ts';
-import { type Clock, errorText, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  errorText,
+  type Logger,
+  type MemoryUse,
+  repeat,
+  roomFor,
+  type Timer,
+  unlimitedMemory,
+} from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { compileScope } from '../../lib/model/index.ts';
 import type { Policy } from '../../storage/policy/index.ts';
@@ -17,13 +26,12 @@ const rulesMax = 100;
 const nodeShareMin = 1 / 4;
 /** The series exist twice until the head is flushed. That must not bring the node near its memory limit. */
 const seriesBytes = 1_000;
-const memoryShareMax = 0.7;
 
 interface Deps {
   readonly cluster: ClusterParts<'members' | 'raft' | 'shards'>;
   readonly calls: Pick<Calls, 'here'>;
   readonly flags: { readonly clusterReplicationFactor: number };
-  readonly settings: { readonly memoryLimitBytes?: number };
+  readonly memory: MemoryUse | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -64,7 +72,7 @@ export class TargetSpreader {
   }
 
   async #updates(): Promise<EntryUpdate[]> {
-    const { cluster, calls, flags, settings, log } = this.#deps;
+    const { cluster, calls, flags, memory = unlimitedMemory, log } = this.#deps;
     const table = cluster.shards.table();
     if (table === undefined || cluster.shards.isProvisional) return [];
     const policy = policyInForce(cluster.raft)?.policy ?? {};
@@ -85,8 +93,7 @@ export class TargetSpreader {
       const { job, instance, series, labels } = target;
       const perNode = (series + target.usualShardSeries * table.shards.length) / nodes;
       if (placed.some((rule) => rule.job === job) || series < perNode * nodeShareMin) continue;
-      const freeBytes = (settings.memoryLimitBytes ?? Infinity) * memoryShareMax - process.memoryUsage.rss();
-      const reason = obstacleOf(target, policy, freeBytes);
+      const reason = obstacleOf(target, policy, roomFor('spare', memory));
       if (reason === undefined) {
         log.info({ job, instance, series, labels }, 'Spreading the job of a large target over all shards');
         return [putJson('policy', spreadKey(job), labels, neverMs)];

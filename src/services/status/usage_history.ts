@@ -144,7 +144,7 @@ export class UsageHistory {
     return {
       timeMs: Math.round(clock.nowMs()),
       cpuSeconds: (user + system) / 1e6,
-      memoryBytes: memory ? Math.round(memory.share * memory.limitBytes) : process.memoryUsage.rss(),
+      memoryBytes: memory ? Math.round(memory.usedBytes) : process.memoryUsage.rss(),
       samples: metrics && sumOf(metrics, 'prometheus_tsdb_head_samples_appended_total'),
       queries: Math.max(0, ...totals('_count')),
       querySeconds: totals('_sum').reduce((sum, value) => sum + value, 0),

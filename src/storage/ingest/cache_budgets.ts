@@ -1,12 +1,23 @@
 /** How a worker's caches of series divide their share of its memory. A series that is not cached costs several times the CPU. */
-import { Gauge, type Registry } from '../../lib/base/index.ts';
+import { Gauge, type MemoryUse, type Registry, roomFor } from '../../lib/base/index.ts';
 
 const shares = { pushed: 0.15, routed: 0.03 };
 const assumedMemoryBytes = 2 * 2 ** 30;
+/** A cache that cannot hold the series of a few requests would be rebuilt all the time. */
+const budgetShareMin = 1 / 16;
 
-/** `memoryBytes` is the worker's part of the node's memory limit, or 0 if there is none. */
-export const cacheBudget = (cache: 'pushed' | 'routed', memoryBytes = 0): number =>
-  (memoryBytes || assumedMemoryBytes) * shares[cache];
+export interface WorkerMemory {
+  readonly use: MemoryUse;
+  readonly workers: number;
+}
+
+/** A cache grows to its share only while there is room for it, which a node that takes over shards may lack. */
+export function cacheBudget(cache: keyof typeof shares, heldBytes: number, memory?: WorkerMemory): number {
+  if (memory === undefined) return assumedMemoryBytes * shares[cache];
+  const bytesMax = (memory.use.limitBytes * shares[cache]) / memory.workers;
+  const roomBytes = Math.max(0, roomFor('series', memory.use)) / memory.workers;
+  return Math.min(bytesMax, Math.max(bytesMax * budgetShareMin, heldBytes + roomBytes));
+}
 
 export function reportCacheBytes(
   registry: Registry,

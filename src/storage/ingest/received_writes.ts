@@ -5,7 +5,7 @@ import type { ChannelRequest, ShardBatch } from '../../lib/rpc/index.ts';
 import type { ClusterView } from '../shards/index.ts';
 import { actorErrorCodes, decompressSamples } from '../shards/index.ts';
 import type { AppendOutcome } from '../tsdb/index.ts';
-import { cacheBudget } from './cache_budgets.ts';
+import { cacheBudget, type WorkerMemory } from './cache_budgets.ts';
 import type { Router } from './router.ts';
 import { decodeSentBatch } from './sent_batches.ts';
 import { SeriesRefs } from './series_refs.ts';
@@ -15,10 +15,10 @@ export class ReceivedWrites {
   readonly #view: ClusterView;
   readonly #router: Pick<Router, 'own'>;
 
-  constructor(view: ClusterView, router: Pick<Router, 'own'>, clock: Clock, memoryBytes?: number) {
+  constructor(view: ClusterView, router: Pick<Router, 'own'>, clock: Clock, memory?: WorkerMemory) {
     this.#view = view;
     this.#router = router;
-    this.refs = new SeriesRefs(clock, () => cacheBudget('routed', memoryBytes));
+    this.refs = new SeriesRefs(clock, () => cacheBudget('routed', this.refs.heldBytes, memory));
     view.onUpdate(() => this.refs.retain((shard) => view.owns(shard)));
   }
 

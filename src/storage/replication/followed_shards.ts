@@ -1,7 +1,7 @@
 /** Passes the frames from other nodes to this worker's ShardActors, unless they come from a former owner. */
 
 import { isBalancingTo } from '../../cluster/index.ts';
-import { type Clock, CodedError, type Logger } from '../../lib/base/index.ts';
+import { type Clock, CodedError, type Logger, type Ticket } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, type HostedShards, noteTurnCall, takeTurnCall } from '../shards/index.ts';
 import { warnUnstored } from './block_receiver.ts';
@@ -28,7 +28,7 @@ interface Deps {
   readonly log: Logger;
   /** Gives balancing shards their turns. Without it, they need none. */
   readonly control?: Thread;
-  readonly guard?: Pick<TransferGuard, 'admits'>;
+  readonly guard?: Pick<TransferGuard, 'admits' | 'reserve'>;
   readonly repair?: { readonly losses: Pick<LossTracker, 'standingOf'> };
   readonly replication: Pick<Replication, 'actors' | 'running'>;
 }
@@ -172,8 +172,11 @@ export class FollowedShards {
     const isHandoff = frames[0]?.kind === 'handOver';
     if (!isHandoff && frames.some((frame) => this.#isStale(frame))) return 'stale';
     if (this.#clogged.has(lane)) return 'failed';
+    let reserved: Ticket | undefined;
     try {
       const bytes = this.#transferredBytes(shard, frames);
+      if (bytes > 0 && frames.some(({ kind }) => kind === 'headPart'))
+        reserved = await this.#deps.guard?.reserve(bytes);
       const stage = isHandoff || this.#arriving.has(shard) ? 'continuing' : 'catchingUp';
       if (bytes > 0 && (await this.#deps.guard?.admits(stage, bytes)) === false) return 'failed';
       await this.#hosted.host(shard);
@@ -186,6 +189,8 @@ export class FollowedShards {
     } catch (error) {
       warnUnstored(this.#deps.log, shard, error);
       return 'failed';
+    } finally {
+      reserved?.leave();
     }
   }
 

@@ -2,23 +2,40 @@
  * Pauses incoming shard transfers before they fill the disk or the memory. The leader plans only replicas that fit, but
  * its sizes are estimates, and a handoff goes to the shard's owner whatever its size.
  */
-import { type Clock, type MemoryUse, type Problem, Problems, type Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  Entrance,
+  type MemoryUse,
+  type Problem,
+  Problems,
+  type Registry,
+  roomFor,
+  type Ticket,
+  unlimitedMemory,
+} from '../../lib/base/index.ts';
 import { diskReserveBytes, type HostedShards } from '../shards/index.ts';
 
-/** The share of the memory limit that a transfer may reach, and the multiple of the disk's reserve that it leaves free. */
+/** The class in which a transfer takes memory, and the multiple of the disk's reserve that it leaves free. */
 const limits = {
   /** Starting needs more memory than continuing, so that a transfer that has begun can usually finish. */
-  starting: { memoryShare: 0.8, reserves: 1.25 },
-  continuing: { memoryShare: 0.92, reserves: 1.25 },
+  starting: { work: 'spare', reserves: 1.25 },
+  /** No series is refused for the sake of a further replica. */
+  continuing: { work: 'growth', reserves: 1.25 },
   /** A returning replica has the highest limits, because it gets only what it would have stored anyway. */
-  catchingUp: { memoryShare: 0.97, reserves: 1.05 },
+  catchingUp: { work: 'essential', reserves: 1.05 },
 } as const;
 /** The status shows a refusal for this long. Senders retry sooner, so the problem stays for as long as a transfer is paused. */
 const shownMs = 30_000;
 
+/** A part of a head is compressed, and its series share their labels. Stored, it takes up to this many times its size. */
+const headExpansion = 32;
+/** Less than the sender waits for the response. */
+const waitMaxMs = 3_000;
+
 interface Deps {
   readonly hosted: Pick<HostedShards, 'damage'>;
   readonly memory: MemoryUse | undefined;
+  readonly layout: { readonly workers: number };
   readonly minFreeBytes?: number | undefined;
   readonly clock: Clock;
   readonly registry: Registry;
@@ -26,16 +43,32 @@ interface Deps {
 
 export class TransferGuard {
   readonly #deps: Deps;
+  readonly #arrivals: Entrance;
   #refusal: { readonly lacking: string; readonly atMs: number } | undefined;
 
   constructor(deps: Deps) {
     this.#deps = deps;
     Problems.of(deps.registry).watch(() => this.#problems());
+    const { clock, layout, memory = unlimitedMemory } = deps;
+    const capacity = {
+      get size(): number {
+        return Math.max(1, roomFor('growth', memory) / layout.workers);
+      },
+    };
+    this.#arrivals = new Entrance({ clock, capacity });
+  }
+
+  /**
+   * Reserves the memory for parts of a head until they are stored. Otherwise those of many shards would all be admitted
+   * by the same reading. Rejects with OverloadError.
+   */
+  reserve(headBytes: number): Promise<Ticket> {
+    return this.#arrivals.enter({ source: '', cost: headBytes * headExpansion }, waitMaxMs);
   }
 
   async admits(stage: keyof typeof limits, bytes = 0): Promise<boolean> {
     const { hosted, memory, minFreeBytes = 0 } = this.#deps;
-    if ((memory?.share ?? 0) > limits[stage].memoryShare) return this.#refuse('memory');
+    if (memory !== undefined && roomFor(limits[stage].work, memory) < bytes) return this.#refuse('memory');
     const space = await hosted.damage.stores[0]?.integrity.files.space();
     if (
       space &&

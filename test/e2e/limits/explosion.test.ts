@@ -52,7 +52,7 @@ async function untilListed({ url }: ClockedNode, path: string, pattern: RegExp):
 test('near the memory limit an explosion is refused and shown, and alerts on other new series fire', async (context) => {
   const bodies = { shop: 'errors{code="200"} 1\n', api: '' };
   const [node] = await createNodes(context, 1);
-  // An idle node is above this limit, so the pressure does not depend on the garbage collector. The reserve is 8,739 series.
+  // An idle node is above this limit, so the pressure does not depend on the garbage collector. The reserve is 3,496 series.
   await node.start(await serve(context, bodies), '--memory.limit=50MB', '--workers=2');
   bodies.shop += Array.from({ length: 5000 }, (_, i) => `requests{request_id="${i}"} 1\n`).join('');
   const cause = /memory limit: metric 'requests' of job 'shop' grew most, [^"]* label 'request_id'/;

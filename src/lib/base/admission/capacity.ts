@@ -9,12 +9,6 @@ export interface Capacity {
   rest?(): void;
 }
 
-/** The node's memory limit, and the share of it that is in use now. */
-export interface MemoryUse {
-  readonly limitBytes: number;
-  readonly share: number;
-}
-
 export interface DelayLimits {
   /** A class of work that tolerates less delay gives way to one that tolerates more. */
   readonly targetMs: number;

@@ -66,6 +66,10 @@ export class Extents {
     for (const evicted of this.#pool.evictTo(this.bytesMax)) this.#extents.delete(evicted);
   }
 
+  clear(): void {
+    for (const key of this.#extents.keys()) this.delete(key);
+  }
+
   delete(key: string): void {
     this.#pool.delete(key);
     this.#extents.delete(key);

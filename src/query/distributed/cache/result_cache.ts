@@ -53,6 +53,10 @@ export class ResultCache {
     return this.#extents.bytes;
   }
 
+  clear(): void {
+    this.#extents.clear();
+  }
+
   /**
    * `changes` asks every replica that holds any of the data, and is undefined if one does not respond. `evaluate`
    * computes the steps from a time to the end of the range. The last step is always computed, to get the result's

@@ -4,7 +4,7 @@ import { type Clock, CodedError, type Logger, snappySize } from '../../../lib/ba
 import { withOwnedMetadata } from '../../../lib/model/index.ts';
 import { type ChannelRequest, requestKinds } from '../../../lib/rpc/index.ts';
 import { actorErrorCodes, type ClientOrigin, type ClusterView } from '../../shards/index.ts';
-import { cacheBudget } from '../cache_budgets.ts';
+import { cacheBudget, type WorkerMemory } from '../cache_budgets.ts';
 import { decodePart08, encodeTally08 } from '../compat/parts_0_8.ts';
 import type { Router } from '../router.ts';
 import {
@@ -36,8 +36,7 @@ type Origin = Omit<ClientOrigin, 'kind'>;
 export interface PartWriterDeps {
   readonly view: Pick<ClusterView, 'self' | 'table'>;
   readonly router: Pick<Router, 'ingest'>;
-  /** This worker's part of the node's memory limit. */
-  readonly memoryBytes?: number;
+  readonly memory?: WorkerMemory | undefined;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -51,7 +50,10 @@ export class PartWriter {
 
   constructor(deps: PartWriterDeps) {
     this.#deps = deps;
-    this.decoders = new Decoders(() => cacheBudget('pushed', deps.memoryBytes), deps.view);
+    this.decoders = new Decoders(
+      () => cacheBudget('pushed', this.decoders.heldBytes, deps.memory),
+      deps.view,
+    );
     this.#metadata = new RecentMetadata(deps.clock);
     this.#order = new PartOrder(deps.clock);
   }

@@ -179,6 +179,8 @@ export interface ShardStore {
     toMs: number,
     options?: SelectOptions,
   ): SeriesColumns[] | Promise<SeriesColumns[]>;
+  /** Whether the series is in memory. */
+  hasSeries(labels: Labels): boolean;
   /** How many series in memory pass the matchers. */
   matchCount(matchers: readonly Matcher[]): number;
   /** The label sets of the series with a sample in the range, sorted. With `limit`, only the first. */

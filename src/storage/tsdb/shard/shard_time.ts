@@ -40,8 +40,8 @@ const endedShareMin = 1 / 8;
 const endedSeriesMinAtEase = 40_000;
 const endedShareMinAtEase = 1 / 2;
 
-/** From this share of the memory limit on, known series are flushed early too, once the head spans this time. */
-const crowded = { share: 0.85, spanMs: 3 * endedMs };
+/** While memory is low, known series are flushed early too, once the head spans this time. */
+const crowdedSpanMs = 3 * endedMs;
 
 export class ShardTime {
   readonly #shard: number;
@@ -154,7 +154,7 @@ export class ShardTime {
   }
 
   get #isMemoryLow(): boolean {
-    return (this.#deps.reserve?.usedShare ?? 0) >= crowded.share;
+    return this.#deps.reserve?.isMemoryLow === true;
   }
 
   /** Whether the samples of the head take memory that the node does not have. */
@@ -162,7 +162,7 @@ export class ShardTime {
     const [{ head }, shard] = [this.#deps, this.#shard];
     return (
       this.#isMemoryLow &&
-      head.maxTimeMs(shard) - Math.max(head.floorMs(shard), head.minTimeMs(shard)) >= crowded.spanMs
+      head.maxTimeMs(shard) - Math.max(head.floorMs(shard), head.minTimeMs(shard)) >= crowdedSpanMs
     );
   }
 

@@ -303,6 +303,10 @@ export class TsdbShard implements ShardStore {
     return this.#deps.windows.select(this, matchers, fromMs, toMs, options);
   }
 
+  hasSeries(labels: Labels): boolean {
+    return this.#deps.head.find(this.shard, labels) >= 0;
+  }
+
   matchCount(matchers: readonly Matcher[]): number {
     return this.#deps.head.matchCount(this.shard, matchers);
   }

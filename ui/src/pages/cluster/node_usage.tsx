@@ -61,7 +61,7 @@ export function UsageRows({
         limits
           ? `${Math.ceil((100 * bytes) / limits.memoryLimitBytes)}% of ${formatBytes(limits.memoryLimitBytes)}`
           : '–',
-      (bytes) => bytes > 0.7 * (limits?.memoryLimitBytes ?? Infinity),
+      (bytes) => bytes > 0.8 * (limits?.memoryLimitBytes ?? Infinity),
     ],
     ['Event loop delay', 'loopDelaySeconds', formatSeconds, (seconds) => seconds > 0.5],
     ['Ingest', 'samplesPerSecond', (rate) => `${formatValue(rate, 3)} samples/s`],

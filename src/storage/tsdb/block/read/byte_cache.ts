@@ -128,6 +128,11 @@ export class ByteCache {
     return this.#entries.delete(key);
   }
 
+  clear(): void {
+    this.#entries.clear();
+    this.#bytes = 0;
+  }
+
   /** Adds or replaces an entry. One that is larger than the cache is dropped. */
   set(key: string, { value, bytes }: Sized<unknown>): void {
     const isUsed = this.delete(key);

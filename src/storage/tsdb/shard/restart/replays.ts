@@ -1,12 +1,17 @@
 /** Replays the WALs of a store's shards, a few at a time. If they do not fit into the memory, it flushes each after its replay. */
-import { beginShrinking, type Clock, Entrance, type Logger } from '../../../../lib/base/index.ts';
+import {
+  beginShrinking,
+  type Clock,
+  Entrance,
+  type Logger,
+  type MemoryUse,
+  roomFor,
+} from '../../../../lib/base/index.ts';
 import { isDiskTrouble } from '../../errors.ts';
 import { ReplayLot } from './replay_lot.ts';
 
 /** WALs read at once: they keep the disk busy, and each gathers its samples in 3 MB. */
 const replaysMax = 4;
-/** Shares of the memory limit. A running node also needs memory for its caches and requests. */
-const [serialShare, flushShare] = [0.25, 0.7];
 
 interface Replayed {
   replay(lot: ReplayLot): Promise<void>;
@@ -16,7 +21,7 @@ interface Replayed {
 interface Deps {
   readonly clock: Clock;
   readonly log: Logger;
-  readonly usedShare: () => number;
+  readonly memory: MemoryUse;
 }
 
 export class Replays {
@@ -31,8 +36,9 @@ export class Replays {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    // The first replay shows how large a shard is.
-    const size = (): number => (this.#hasReplayed && deps.usedShare() < serialShare ? replaysMax : 1);
+    // The first replay shows how large a shard is. Several run at once only while what has been replayed fits twice more.
+    const size = (): number =>
+      this.#hasReplayed && roomFor('spare', deps.memory) > 2 * deps.memory.usedBytes ? replaysMax : 1;
     this.#entrance = new Entrance({
       clock: deps.clock,
       capacity: {
@@ -61,9 +67,9 @@ export class Replays {
   }
 
   async #flushIfShort(latest: Replayed): Promise<void> {
-    const { clock, log, usedShare } = this.#deps;
+    const { clock, log, memory } = this.#deps;
     this.#unflushed.push(latest);
-    if (!this.#isShort && usedShare() < flushShare) return;
+    if (!this.#isShort && roomFor('spare', memory) > 0) return;
     if (!this.#isShort)
       log.warn(
         {},

@@ -14,6 +14,7 @@ import {
   systemClock,
   systemRandom,
   type TimedWrites,
+  unlimitedMemory,
 } from '../../../../lib/base/index.ts';
 import { formatDuration, PastChanges, SymbolTable } from '../../../../lib/model/index.ts';
 import type { BlockSet } from '../../block/block_set.ts';
@@ -108,6 +109,7 @@ export interface StoreDirectory {
   headTimes(): { readonly minMs: number; readonly maxMs: number };
   /** Memory that stays resident after shards were deleted, and that new series use first. */
   readonly vacatedBytes: number;
+  readonly blockCache: Pick<ByteCache, 'clear'>;
   /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
   cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality>;
   eachActiveSeries(request: ActiveSeriesRequest): Promise<void>;
@@ -185,7 +187,7 @@ class EngineStoreDirectory implements StoreDirectory {
     this.#pastChanges = options.pastChanges ?? new PastChanges();
     this.#walMetrics = walMetrics(registry, this.#metrics);
     const clock = this.#clock;
-    this.#replays = new Replays({ clock, log, usedShare: () => options.reserve?.usedShare ?? 0 });
+    this.#replays = new Replays({ clock, log, memory: options.reserve?.memory ?? unlimitedMemory });
     this.#commit = new GroupCommit({
       engine,
       path,
@@ -420,6 +422,10 @@ class EngineStoreDirectory implements StoreDirectory {
     let samples = this.#head.histogramBytes;
     for (const shard of this.#shards.keys()) samples += this.#head.stats(shard).samples;
     return samples;
+  }
+
+  get blockCache(): ByteCache {
+    return this.#blockDeps.cache;
   }
 
   get vacatedBytes(): number {

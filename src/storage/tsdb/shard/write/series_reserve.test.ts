@@ -23,20 +23,22 @@ const minuteMs = 60_000;
 
 /** One shard with a reserve of 900 series. */
 class World {
-  isMemoryLow = true;
   isFollowerLow = false;
-  readonly use = { limitBytes: 1e9, share: 0 };
+  readonly memory = { limitBytes: 100, usedBytes: 90 };
   readonly clock = new VirtualClock(0);
   readonly reserve = new SeriesReserve({
     clock: this.clock,
     series: 900,
-    use: this.use,
+    memory: this.memory,
     isFollowerLow: () => this.isFollowerLow,
-    isMemoryLow: () => this.isMemoryLow,
   });
   readonly #disk = new MemoryDisk();
   directory!: StoreDirectory;
   shard!: ShardStore;
+
+  set isMemoryLow(isLow: boolean) {
+    this.memory.usedBytes = isLow ? 90 : 0;
+  }
 
   static async open(context: TestContext): Promise<World> {
     const world = new World();
@@ -230,6 +232,7 @@ test('deleted series leave the head at once and after a restart, and make room',
   await world.shard.delete(ofShop, 0, world.clock.nowMs());
   assert.equal(world.shard.stats().series, 10);
   assert.equal((await world.write(900, requests)).appended, 900);
+  world.isMemoryLow = false;
   await world.restart();
   assert.deepEqual([world.shard.stats().series, await sampleCount(world, ofShop)], [910, 900]);
 });
@@ -251,6 +254,7 @@ test('under pressure ended series leave the head within minutes, and keep their 
   world.isMemoryLow = true;
   assert.equal(await seriesAfter(4), 1010);
   assert.equal(await seriesAfter(2), 10);
+  world.isMemoryLow = false;
   for (const lagMinutes of [20, 19]) {
     assert.equal(await sampleCount(world, ofShop), 2000);
     assert.equal(await sampleCount(world, ofApi), 160);
@@ -375,7 +379,6 @@ test('an owner rations new series for a follower that is short of memory', async
 
 test('near the limit the samples of known series are flushed early, and the series stay', async (context) => {
   const world = await World.open(context);
-  world.use.share = 0.9;
   for (let minute = 0; minute < 40; minute++) {
     world.clock.advance(minuteMs);
     assert.equal((await world.write(100, requests)).appended, 100);
@@ -390,7 +393,7 @@ test('a replay near the limit empties the head, loses nothing, and still accepts
   world.isMemoryLow = false;
   world.clock.advance(30 * minuteMs);
   await world.write(100, requests);
-  world.use.share = 0.75;
+  world.memory.usedBytes = 85;
   await world.restart();
   assert.equal(world.shard.stats().series, 0);
   assert.equal((await world.write(10, pod, {}, 10 * minuteMs)).appended, 10);

@@ -7,7 +7,7 @@
  * The reserve is counted in series because resident memory includes the scrape of the exploding target, and does not fall
  * when series leave: the head reuses their memory.
  */
-import type { Clock, MemoryUse } from '../../../../lib/base/index.ts';
+import { type Clock, type MemoryUse, roomFor } from '../../../../lib/base/index.ts';
 import { type Labels, metricNameLabel } from '../../../../lib/model/index.ts';
 import { slotsMax } from '../../memory/postings.ts';
 import { NewValues } from './new_values.ts';
@@ -23,10 +23,9 @@ import {
 
 export interface SeriesReserveOptions {
   readonly clock: Clock;
-  readonly isMemoryLow: () => boolean;
+  readonly memory: MemoryUse;
   /** Followers store whatever the owner accepts, so it rations for them too. */
   readonly isFollowerLow?: () => boolean;
-  readonly use?: MemoryUse;
   /** How many more series fit once memory is low. */
   readonly series: number;
 }
@@ -84,9 +83,12 @@ export class SeriesReserve {
     this.#options = options;
   }
 
-  /** Of the node's memory limit. */
-  get usedShare(): number {
-    return this.#options.use?.share ?? 0;
+  get memory(): MemoryUse {
+    return this.#options.memory;
+  }
+
+  get isMemoryLow(): boolean {
+    return roomFor('growth', this.#options.memory) <= 0;
   }
 
   get isCounting(): boolean {
@@ -107,8 +109,8 @@ export class SeriesReserve {
   }
 
   isUnderPressure(freeSlots: number): boolean {
-    const { clock, isMemoryLow, isFollowerLow } = this.#options;
-    if (freeSlots < freeSlotsLow || isMemoryLow() || isFollowerLow?.() === true) {
+    const { clock, isFollowerLow } = this.#options;
+    if (freeSlots < freeSlotsLow || this.isMemoryLow || isFollowerLow?.() === true) {
       this.#pressedMs = clock.monotonicMs();
       return true;
     }
@@ -125,8 +127,8 @@ export class SeriesReserve {
   take({ labels, isRuleResult, freeSlots }: SeriesRequest): Refusal | undefined {
     const metric = labels.get(metricNameLabel) ?? '';
     if (isReportSeries(labels)) return undefined;
-    const { series, isMemoryLow, isFollowerLow } = this.#options;
-    const isForFollower = isFollowerLow?.() === true && !isMemoryLow();
+    const { series, isFollowerLow } = this.#options;
+    const isForFollower = isFollowerLow?.() === true && !this.isMemoryLow;
     const free = Math.min(
       series * (isForFollower ? followerShare : 1) - this.#used,
       freeSlots - freeSlotsKept,
