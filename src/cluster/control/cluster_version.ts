@@ -6,7 +6,7 @@
 import type { ControlMember } from './members.ts';
 
 /** The protocol number of each release whose formats a running member may lack. A released number never changes. */
-export const clusterVersions = { '0.8': 7, '0.9': 8 } as const;
+export const clusterVersions = { '0.9': 8 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
