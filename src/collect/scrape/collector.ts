@@ -105,9 +105,9 @@ export class ScrapeCollector implements ExpositionSink {
   /** Samples that count towards sample_limit. Native histograms do not. */
   #limited = 0;
   #isLastDefinedKept = false;
-  #isOverBucketLimit = false;
+  isOverBucketLimit = false;
   /** Batch positions of the zero samples added at start times. */
-  readonly #zeros: number[] = [];
+  readonly zeros: number[] = [];
   #unconfirmed: UnconfirmedSample[] | undefined;
   #hasStale = false;
   /** The batch position after the last exposed sample; -1 until a staleness marker or report sample is added. */
@@ -161,15 +161,6 @@ export class ScrapeCollector implements ExpositionSink {
 
   get isOverSampleLimit(): boolean {
     return this.#config.sampleLimit > 0 && this.#limited > this.#config.sampleLimit;
-  }
-
-  get isOverBucketLimit(): boolean {
-    return this.#isOverBucketLimit;
-  }
-
-  /** Positions in the batch that hold zeros at start times. */
-  get zeros(): readonly number[] {
-    return this.#zeros;
   }
 
   get unconfirmed(): readonly UnconfirmedSample[] | undefined {
@@ -295,12 +286,12 @@ export class ScrapeCollector implements ExpositionSink {
     const histogram = limitedHistogram(source.build(), nativeHistogramBucketLimit, schemaMax);
     if (histogram === undefined) {
       this.#cache.reject(entry, standing);
-      this.#isOverBucketLimit = true;
+      this.isOverBucketLimit = true;
       return;
     }
     const place = this.#take(series, standing === 'new', isExplicit, timestampMs);
     if (this.#isStart(series, numbers, timestampMs)) {
-      this.#zeros.push(this.#batches.sampleCount);
+      this.zeros.push(this.#batches.sampleCount);
       const startTimeMs = numbers[SampleNumber.startTimeMs] as number;
       this.#batches.addHistogram(place, startTimeMs, zeroHistogram(histogram));
     }
@@ -322,7 +313,7 @@ export class ScrapeCollector implements ExpositionSink {
   /** Notes that the series has a sample in this scrape; returns its place in the batch. */
   #take(series: number, isNew: boolean, isExplicit: boolean, timestampMs: number): number {
     // As with the sample limit, series after the limit was exceeded do not count as added.
-    if (isNew && !this.#isOverBucketLimit) this.counts.seriesAdded++;
+    if (isNew && !this.isOverBucketLimit) this.counts.seriesAdded++;
     if (!isExplicit || this.#config.trackTimestampsStaleness) {
       this.#cache.track(series);
       if (isNew) this.#onNewSeries?.(this.#cache.labelSets.get(series));
@@ -342,7 +333,7 @@ export class ScrapeCollector implements ExpositionSink {
   }
 
   #addZero(place: number, numbers: Float64Array): number {
-    this.#zeros.push(this.#batches.sampleCount);
+    this.zeros.push(this.#batches.sampleCount);
     return this.#batches.add(place, numbers[SampleNumber.startTimeMs] as number);
   }
 
@@ -381,7 +372,7 @@ export class ScrapeCollector implements ExpositionSink {
     this.#batches.restart();
     this.#cache.replace();
     this.#exemplars = [];
-    this.#zeros.length = 0;
+    this.zeros.length = 0;
     this.#unconfirmed = undefined;
   }
 
@@ -409,6 +400,6 @@ export class ScrapeCollector implements ExpositionSink {
   }
 
   batch(): WriteBatch {
-    return withStartZeros(this.#batches.finish(this.#exemplars), this.#zeros);
+    return withStartZeros(this.#batches.finish(this.#exemplars), this.zeros);
   }
 }

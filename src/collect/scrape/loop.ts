@@ -4,7 +4,6 @@
  */
 
 import {
-  assert,
   type Clock,
   CodedError,
   errorText,
@@ -60,8 +59,6 @@ export interface ScrapeLoopDeps {
   /** For the User-Agent: `Torchring/<version>`. */
   readonly version: string;
   readonly clusterId?: string;
-  /** Seeds the hash tables that are keyed by exposed text. Random if absent. */
-  readonly hashSeed?: number;
   /** Strings shared with other loops of this thread; without it the loop has its own. */
   readonly texts?: TextCache;
   /** Batch buffers shared with other loops of this thread. */
@@ -153,7 +150,6 @@ export class ScrapeLoop {
   readonly #customBuckets: CustomBucketsSink | undefined;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #intervalLengths: Observations;
-  #isScraping = false;
   #startedAtMs: number | undefined;
   #lastBodyBytes = 0;
   /** The samples of the last scrape, and the placement under which it was parsed. */
@@ -173,7 +169,7 @@ export class ScrapeLoop {
       { timeoutMs: target.timeoutMs, sampleLimit: config.sampleLimit },
       config.extraScrapeMetrics,
     );
-    const hashSeed = deps.hashSeed ?? systemRandom().below(2 ** 32);
+    const hashSeed = systemRandom().below(2 ** 32);
     this.metadata = new MetadataStore(hashSeed);
     this.#cache = new SeriesCache(hashSeed);
     this.#batches = new ScrapeBatches(this.#cache, deps.columns);
@@ -196,36 +192,30 @@ export class ScrapeLoop {
   /**
    * Scrapes once and stamps the samples with `timestampMs` (the scheduled time). A failing target gives a result with
    * health `down`; an abort rejects with the signal's reason, and a skipped scrape with a ScrapeError.
-   * Calls must not overlap.
+   * Calls must not overlap, which the target's actor asserts.
    */
   async scrape(timestampMs: number, signal?: AbortSignal, ticket?: ScrapeTicket): Promise<ScrapeResult> {
-    assert(!this.#isScraping, 'one scrape of a target at a time');
-    this.#isScraping = true;
     const startedAtMs = this.#deps.clock.monotonicMs();
     this.#observeInterval(startedAtMs);
-    try {
-      const response = await this.#get(signal, ticket);
-      if (!(response instanceof ScrapeError)) {
-        this.hasResponse = true;
-        try {
-          return await this.#take(response, timestampMs, startedAtMs, { signal, ticket });
-        } finally {
-          this.hasResponse = false;
-          response.release?.();
-        }
+    const response = await this.#get(signal, ticket);
+    if (!(response instanceof ScrapeError)) {
+      this.hasResponse = true;
+      try {
+        return await this.#take(response, timestampMs, startedAtMs, { signal, ticket });
+      } finally {
+        this.hasResponse = false;
+        response.release?.();
       }
-      if (isSkipped(response)) {
-        this.#deps.metrics.scrapes.inc({ result: response.code });
-        throw response;
-      }
-      const bodyBytes = response.code === 'body_size_limit' ? -1 : 0;
-      this.#deps.logFailure?.(this.target.url, response.message);
-      // The time that the nodes take to test their routes after a timeout is not the target's.
-      const sinceMs = Math.max(startedAtMs, this.#deps.clock.monotonicMs() - this.target.timeoutMs);
-      return this.#failed(this.#collector(timestampMs), timestampMs, sinceMs, bodyBytes, response);
-    } finally {
-      this.#isScraping = false;
     }
+    if (isSkipped(response)) {
+      this.#deps.metrics.scrapes.inc({ result: response.code });
+      throw response;
+    }
+    const bodyBytes = response.code === 'body_size_limit' ? -1 : 0;
+    this.#deps.logFailure?.(this.target.url, response.message);
+    // The time that the nodes take to test their routes after a timeout is not the target's.
+    const sinceMs = Math.max(startedAtMs, this.#deps.clock.monotonicMs() - this.target.timeoutMs);
+    return this.#failed(this.#collector(timestampMs), timestampMs, sinceMs, bodyBytes, response);
   }
 
   async #get(

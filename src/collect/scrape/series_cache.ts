@@ -4,6 +4,7 @@
  * known, and knows which series the last good scrape held, so that a vanished one gets its staleness marker.
  */
 import { type BatchExemplar, LabelSetTable, type Labels, PieceTable } from '../../lib/model/index.ts';
+import { enlarged } from './enlarged.ts';
 
 /** How many more entries than the last good scrape had are tolerated: this factor, and this many besides. */
 const growthFactorMax = 2;
@@ -99,11 +100,7 @@ export class SeriesCache {
   }
 
   setNewestMs(series: number, timestampMs: number): void {
-    if (series >= this.#newestMs.length) {
-      const longer = new Float64Array(this.#tracked.length);
-      longer.set(this.#newestMs);
-      this.#newestMs = longer;
-    }
+    if (series >= this.#newestMs.length) this.#newestMs = enlarged(this.#newestMs, this.#tracked.length);
     this.#newestMs[series] = timestampMs;
   }
 
@@ -301,9 +298,7 @@ export class SeriesCache {
     this.#labelSets = new LabelSetTable(this.#seed);
     this.#seriesCount = 0;
     this.#tracked = new Uint8Array(64);
-    this.#trackedScrape = new Int32Array(64);
-    this.#place = new Uint32Array(64);
-    this.#placeScrape = new Int32Array(64);
+    this.#wake();
     this.#storeRef = new Int32Array(64);
     this.#isHistogram = new Uint8Array(64);
     this.#newestMs = noTimes;
@@ -336,33 +331,19 @@ export class SeriesCache {
   }
 
   #growEntries(): void {
-    const size = this.#seriesOf.length * 2;
-    this.#seriesOf = enlarged(this.#seriesOf, size);
-    this.#lastScrape = enlarged(this.#lastScrape, size);
-    this.#follower = enlarged(this.#follower, size);
-    const dialects = new Uint8Array(size);
-    dialects.set(this.#dialects);
-    this.#dialects = dialects;
+    this.#seriesOf = enlarged(this.#seriesOf);
+    this.#lastScrape = enlarged(this.#lastScrape);
+    this.#follower = enlarged(this.#follower);
+    this.#dialects = enlarged(this.#dialects);
   }
 
   #growSeries(): void {
-    const tracked = new Uint8Array(this.#tracked.length * 2);
-    tracked.set(this.#tracked);
-    this.#tracked = tracked;
-    this.#trackedScrape = enlarged(this.#trackedScrape, tracked.length);
-    this.#placeScrape = enlarged(this.#placeScrape, tracked.length);
-    this.#storeRef = enlarged(this.#storeRef, tracked.length);
-    const isHistogram = new Uint8Array(tracked.length);
-    isHistogram.set(this.#isHistogram);
-    this.#isHistogram = isHistogram;
-    const place = new Uint32Array(tracked.length);
-    place.set(this.#place);
-    this.#place = place;
+    const size = this.#tracked.length * 2;
+    this.#tracked = enlarged(this.#tracked, size);
+    this.#trackedScrape = enlarged(this.#trackedScrape, size);
+    this.#placeScrape = enlarged(this.#placeScrape, size);
+    this.#storeRef = enlarged(this.#storeRef, size);
+    this.#isHistogram = enlarged(this.#isHistogram, size);
+    this.#place = enlarged(this.#place, size);
   }
-}
-
-function enlarged(column: Int32Array<ArrayBuffer>, size: number): Int32Array<ArrayBuffer> {
-  const larger = new Int32Array(size);
-  larger.set(column);
-  return larger;
 }
