@@ -39,7 +39,7 @@ import {
 } from '../../lib/rpc/index.ts';
 import { type ActorRef, ActorSystem, connectThread } from '../../lib/runtime/index.ts';
 import { lookupCall, type QuerySpec, queryCall, type ResponseMessage } from '../../query/serving/index.ts';
-import { ingestCall } from '../../storage/ingest/index.ts';
+import { encodeSentBatch, ingestCall } from '../../storage/ingest/index.ts';
 import { cardinalityCall, type RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import { startWorker } from './start_worker.ts';
 
@@ -251,6 +251,9 @@ test('acknowledged samples and staleness markers survive a restart', async () =>
   });
 });
 
+const emptySentBatch = (): Uint8Array =>
+  encodeSentBatch({ batch: new WriteBatchBuilder().finish(), kind: 'generated', isRepeated: false }).slice();
+
 async function appendTo(node: Node, write: ShardBatch): Promise<void> {
   const batches = new ShardBatchesWriter();
   batches.add(write);
@@ -262,7 +265,7 @@ async function appendTo(node: Node, write: ShardBatch): Promise<void> {
 test('a worker without a shard table responds "unavailable" rather than empty, and refuses appends', async () => {
   await withNode(async (node) => {
     await assert.rejects(node.query('up'), { code: 'shard_unavailable' });
-    const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
+    const batch = emptySentBatch();
     const write = { epoch: 1, bypassOutOfOrder: false, placedSince: 0, isAcknowledged: false, batch };
     const append = (shard: number): Promise<unknown> => appendTo(node, { shard, ...write });
     await assert.rejects(append(0), { code: 'not_owner' });
@@ -308,7 +311,7 @@ test('a series stays one series in every result while its placement rules are ad
 test('a batch with newer placement rules is accepted only once they are known here', async () => {
   await withNode(async (node) => {
     node.own(() => 'a');
-    const batch = encodeWriteBatch(new WriteBatchBuilder().finish());
+    const batch = emptySentBatch();
     const write = {
       shard: 0,
       epoch: 1,

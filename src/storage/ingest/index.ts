@@ -10,4 +10,5 @@ export type { RefusedSeries } from './refused_series.ts';
 export { Router } from './router.ts';
 export { heldNotes, heldSinceMs } from './senders/held_notes.ts';
 export { mergeUses, type SenderUse } from './senders/sender_uses.ts';
+export { encodeSentBatch } from './sent_batches.ts';
 export type { SelectFromCluster } from './stored_samples.ts';

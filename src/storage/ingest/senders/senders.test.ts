@@ -61,7 +61,11 @@ async function cluster(context: TestContext, { metric = 'm', isHistogram = false
     store: () => store,
   } as unknown as HostedShards;
   const peers = { append: (_: string, one: ShardBatch) => received.append(one) } as unknown as PeerChannel;
-  const log = { warn: () => state.warnings++, debug: () => undefined } as unknown as Logger;
+  const log = {
+    error: () => undefined,
+    warn: () => state.warnings++,
+    debug: () => undefined,
+  } as unknown as Logger;
   const select = async () => ({ series: [], isIncomplete: false });
   const node = (id: string) => {
     const view = new ClusterView(id, 1, clock);
