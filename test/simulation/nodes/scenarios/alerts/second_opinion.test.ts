@@ -437,7 +437,7 @@ scenario(
 );
 
 scenario(
-  'scrapes: skipped ones resolve no alert of their target, and delay no other',
+  'scrapes: skipped ones delay the resolutions of their target by five minutes, and no other',
   { targets: 3 },
   async (scene, cluster) => {
     const exprs = {
@@ -472,12 +472,16 @@ scenario(
     const own = (await alertsAfter(90_000))?.filter((alert) => /target-0|Recorded/.test(alert));
     assert.equal(own?.length, 4);
     phase = 'skipped';
-    assert.deepEqual(await alertsAfter(45_000), own);
-    assert.deepEqual(await alertsAfter(300_000), own, 'after the lookback');
-    const pending = 'ALERTS{alertname="Pending", alertstate="pending"}';
-    assert.equal((await scene.leader.query(pending, Math.floor(cluster.world.clock.nowMs())))?.length, 1);
+    // As in Prometheus, a pending alert ends with its data.
+    const firing = own?.filter((alert) => !alert.startsWith('Pending'));
+    assert.deepEqual(await alertsAfter(45_000), firing);
+    assert.deepEqual(await alertsAfter(225_000), firing);
+    // The five minutes of the rates began within their range, and those of the gauge only after the lookback.
+    const gauge = own?.filter((alert) => alert.startsWith('Gauge'));
+    assert.deepEqual(await alertsAfter(90_000), gauge);
     phase = 'back';
-    assert.deepEqual(await alertsAfter(75_000), own);
+    const returned = await alertsAfter(75_000);
+    assert.deepEqual([returned?.length, returned?.[0]], [4, gauge?.[0]]);
     phase = 'over';
     assert.deepEqual(await alertsAfter(75_000), []);
   },
