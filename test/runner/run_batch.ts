@@ -68,13 +68,19 @@ async function runProcess(files: readonly string[], options: BatchOptions): Prom
     output = '';
     deadline.refresh();
   };
-  child.on('message', (outcome) => finish(outcome as Outcome));
+  // An outcome can overtake its file's output, which is lost if no other file follows.
+  let last: Outcome | undefined;
+  child.on('message', (outcome: Outcome) => {
+    if (done < files.length - 1) finish(outcome);
+    else last = outcome;
+  });
   process.on('exit', stop);
 
   const closed = once(child, 'close');
   const [code, signal] = await once(child, 'exit');
   // A process that the test has left behind may hold the pipes open.
   await Promise.race([closed, sleep(1_000, undefined, { ref: false })]);
+  if (last !== undefined) finish(last);
   if (done < files.length || code !== 0) {
     const test = child.killed
       ? `not finished within ${options.fileDeadlineMs / 1000} s`
