@@ -7,13 +7,13 @@ import { uncompressWrite } from './snappy.ts';
 import { pushedBody } from './testing/pushed_bodies.ts';
 import type { DecodedRemoteWrite } from './write_assembly.ts';
 
-const key = new Uint8Array(Uint32Array.of(0x833d3433, 0x009f389f, 0x2398e64f, 0x417acf39).buffer);
+const key = Uint8Array.from({ length: 16 }, (_, at) => at);
 const fingerprinter = new Fingerprinter(key);
 const options = { sizeMax: 1 << 20, hashSeed: 1 };
 
 function fingerprintOf(bytes: Uint8Array, by = fingerprinter): string {
   by.take(new DataView(bytes.buffer), 0, bytes.length);
-  return Buffer.from(by.result.buffer).swap32().toString('hex');
+  return Buffer.from(by.result.buffer).toString('hex');
 }
 
 const partOf = (ids: readonly number[]): Uint8Array => {
@@ -29,8 +29,16 @@ const contentOf = ({ batch, rejected }: DecodedRemoteWrite) => [
   ),
 ];
 
-test("a fingerprint is Chaskey's tag, and depends on the key, the length and every bit", () => {
-  assert.equal(fingerprintOf(new Uint8Array(0)), '792e8fe575ce87aa2d1450b51191970b');
+test('a fingerprint is SipHash-1-3, and depends on the key, the length and every bit', () => {
+  // From `openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt c-rounds:1 -macopt d-rounds:3 SIPHASH`.
+  assert.deepEqual(
+    ['', 'abcdefgh', 'abcdefghijklmnopqrstuvw'].map((text) => fingerprintOf(new TextEncoder().encode(text))),
+    [
+      'e77ebcb22788a5befd62db6add303001',
+      '73a0265a47fcbd46c8ab9f0f5a33952d',
+      '80120e9c3bbc931bf8cca5f8453d4d5e',
+    ],
+  );
   const all = [fingerprintOf(new Uint8Array(0), new Fingerprinter(new Uint8Array(16)))];
   for (let length = 0; length <= 35; length++)
     for (let bit = -1; bit < 8 * length; bit++)

@@ -1,6 +1,6 @@
 /**
  * A fingerprint stands for the label fields of a remote write 1.0 series on their way to the worker that has them cached. It is
- * their Chaskey tag (Mouha et al., "Chaskey: An Efficient MAC Algorithm for 32-bit Microcontrollers", 2014) under a key of that
+ * their SipHash-1-3 of 128 bits (Aumasson and Bernstein, "SipHash: a fast short-input PRF", 2012) under a key of that
  * worker, so no sender can make two series collide.
  */
 import { ProtoReader } from './proto_reader.ts';
@@ -12,78 +12,76 @@ export const fingerprintedSeries = 0x7a;
 
 const requestSeries = 0x0a;
 const seriesLabel = 0x0a;
-const blockBytes = 16;
-const rounds = 8;
+const wordBytes = 8;
+const finalRounds = 3;
+
+/**
+ * SipHash's four words. V8 compiles BigInt arithmetic to machine words only while no BigInt is passed to a function or carried
+ * to a loop's next turn. Otherwise it allocates each, which takes eight times as long.
+ */
+const state = new DataView(new ArrayBuffer(4 * wordBytes));
+/** The input's last word, then zeros: a final round is the same as absorbing a zero. */
+const ending = new DataView(new ArrayBuffer((1 + finalRounds) * wordBytes));
+
+/** One round for each word. */
+function absorb(input: DataView, start: number, end: number): void {
+  for (let at = start; at < end; at += wordBytes) {
+    const word = input.getBigUint64(at, true);
+    let b = state.getBigUint64(8, true);
+    let d = BigInt.asUintN(64, state.getBigUint64(24, true) ^ word);
+    let a = BigInt.asUintN(64, state.getBigUint64(0, true) + b);
+    let c = BigInt.asUintN(64, state.getBigUint64(16, true) + d);
+    b = BigInt.asUintN(64, ((b << 13n) | (b >> 51n)) ^ a);
+    d = BigInt.asUintN(64, ((d << 16n) | (d >> 48n)) ^ c);
+    a = BigInt.asUintN(64, ((a << 32n) | (a >> 32n)) + d);
+    c = BigInt.asUintN(64, c + b);
+    state.setBigUint64(0, BigInt.asUintN(64, a ^ word), true);
+    state.setBigUint64(8, BigInt.asUintN(64, ((b << 17n) | (b >> 47n)) ^ c), true);
+    state.setBigUint64(16, BigInt.asUintN(64, (c << 32n) | (c >> 32n)), true);
+    state.setBigUint64(24, BigInt.asUintN(64, ((d << 21n) | (d >> 43n)) ^ a), true);
+  }
+}
+
+/** Computes one half of the result. `mark` is added to the state's word at `markAt` first. */
+function squeeze(markAt: number, mark: number, result: DataView, at: number): void {
+  state.setInt32(markAt, state.getInt32(markAt, true) ^ mark, true);
+  absorb(ending, wordBytes, (1 + finalRounds) * wordBytes);
+  const first = state.getBigUint64(0, true) ^ state.getBigUint64(8, true);
+  const second = state.getBigUint64(16, true) ^ state.getBigUint64(24, true);
+  result.setBigUint64(at, BigInt.asUintN(64, first ^ second), true);
+}
+
+/** The specification's constants, with the mark of a 128-bit result. */
+const initialWords = [
+  0x736f6d6570736575n,
+  0x646f72616e646f6dn ^ 0xeen,
+  0x6c7967656e657261n,
+  0x7465646279746573n,
+];
 
 export class Fingerprinter {
   /** The last fingerprint. */
   readonly result: DataView = new DataView(new ArrayBuffer(fingerprintBytes));
-  /** The key, then its subkeys for a whole last block and for a padded one. */
-  readonly #keys = new Int32Array(12);
+  readonly #initial = new DataView(new ArrayBuffer(state.byteLength));
 
   /** `key` has 16 bytes. */
   constructor(key: Uint8Array) {
-    const keys = this.#keys;
     const view = new DataView(key.buffer, key.byteOffset, key.length);
-    for (let i = 0; i < 4; i++) keys[i] = view.getInt32(4 * i, true);
-    // Each subkey is twice the key before it, in GF(2^128).
-    for (let i = 4; i < 12; i++) {
-      const carry = i % 4 === 0 ? ((keys[i - 1] as number) >> 31) & 0x87 : (keys[i - 5] as number) >>> 31;
-      keys[i] = ((keys[i - 4] as number) << 1) ^ carry;
-    }
+    for (const [i, word] of initialWords.entries())
+      this.#initial.setBigUint64(i * wordBytes, word ^ view.getBigUint64((i % 2) * wordBytes, true), true);
   }
 
   take(input: DataView, start: number, end: number): void {
-    const keys = this.#keys;
-    const { result } = this;
-    const lastAt = end === start ? start : start + ((end - start - 1) & -blockBytes);
-    const subkey = end - lastAt === blockBytes ? 4 : 8;
-    this.#prepareLastBlock(input, lastAt, end, subkey);
-    let a = keys[0] as number;
-    let b = keys[1] as number;
-    let c = keys[2] as number;
-    let d = keys[3] as number;
-    for (let at = start; at <= lastAt; at += blockBytes) {
-      if (at < lastAt) {
-        a ^= input.getInt32(at, true);
-        b ^= input.getInt32(at + 4, true);
-        c ^= input.getInt32(at + 8, true);
-        d ^= input.getInt32(at + 12, true);
-      } else {
-        a ^= result.getInt32(0, true);
-        b ^= result.getInt32(4, true);
-        c ^= result.getInt32(8, true);
-        d ^= result.getInt32(12, true);
-      }
-      for (let round = 0; round < rounds; round++) {
-        a = (a + b) | 0;
-        b = ((b << 5) | (b >>> 27)) ^ a;
-        c = (c + d) | 0;
-        d = ((d << 8) | (d >>> 24)) ^ c;
-        a = (((a << 16) | (a >>> 16)) + d) | 0;
-        d = ((d << 13) | (d >>> 19)) ^ a;
-        c = (c + b) | 0;
-        b = ((b << 7) | (b >>> 25)) ^ c;
-        c = (c << 16) | (c >>> 16);
-      }
-    }
-    result.setInt32(0, a ^ (keys[subkey] as number), true);
-    result.setInt32(4, b ^ (keys[subkey + 1] as number), true);
-    result.setInt32(8, c ^ (keys[subkey + 2] as number), true);
-    result.setInt32(12, d ^ (keys[subkey + 3] as number), true);
-  }
-
-  /** Puts it into `result`, padded and masked with its subkey. */
-  #prepareLastBlock(input: DataView, start: number, end: number, subkey: number): void {
-    for (let word = 0, at = start; word < 4; word++, at += 4) {
-      let bits = 0;
-      if (at + 4 <= end) bits = input.getInt32(at, true);
-      else if (at <= end) {
-        bits = 1;
-        for (let byte = end - 1; byte >= at; byte--) bits = (bits << 8) | input.getUint8(byte);
-      }
-      this.result.setInt32(4 * word, bits ^ (this.#keys[subkey + word] as number), true);
-    }
+    for (let at = 0; at < 4 * wordBytes; at += wordBytes)
+      state.setBigUint64(at, this.#initial.getBigUint64(at, true), true);
+    const restAt = end - ((end - start) % wordBytes);
+    absorb(input, start, restAt);
+    ending.setFloat64(0, 0);
+    for (let at = restAt; at < end; at++) ending.setUint8(at - restAt, input.getUint8(at));
+    ending.setUint8(wordBytes - 1, end - start);
+    absorb(ending, 0, wordBytes);
+    squeeze(2 * wordBytes, 0xee, this.result, 0);
+    squeeze(wordBytes, 0xdd, this.result, wordBytes);
   }
 }
 
