@@ -36,11 +36,15 @@ export class SentText {
 
   isAt(other: DataView, offset: number): boolean {
     const { view, start, length } = this;
-    let at = 0;
-    for (; at + 4 <= length; at += 4)
+    if (length < 4) {
+      for (let at = 0; at < length; at++)
+        if (view.getUint8(start + at) !== other.getUint8(offset + at)) return false;
+      return true;
+    }
+    // From the end, where addresses differ. The last word to be compared overlaps the one before.
+    for (let at = length - 4; at > 0; at -= 4)
       if (view.getInt32(start + at, true) !== other.getInt32(offset + at, true)) return false;
-    for (; at < length; at++) if (view.getUint8(start + at) !== other.getUint8(offset + at)) return false;
-    return true;
+    return view.getInt32(start, true) === other.getInt32(offset, true);
   }
 
   isBefore(other: SentText): boolean {

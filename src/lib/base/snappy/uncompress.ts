@@ -12,6 +12,10 @@ const sizeVarintBytesMax = 5;
 const longestCopyTag = 0xfe;
 /** From here on one call beats a loop. */
 const longCopyBytes = 128;
+/** A longer literal has its length after its tag. */
+const shortLiteralBytesMax = 60;
+/** The most that a short element reads or writes: its tag and 64 bytes. */
+const marginBytes = 65;
 
 export class SnappySizeError extends Error {}
 
@@ -53,7 +57,30 @@ function readElements(input: Uint8Array, from: number, output: Uint8Array): numb
   const outputView = new DataView(output.buffer, output.byteOffset, output.byteLength);
   let at = from;
   let outAt = 0;
-  while (at < input.length) {
+  const inputEnd = input.length;
+  while (at < inputEnd) {
+    // Far from both ends, a short element needs no check of its length. All others, and all faults, are handled below.
+    while (at + marginBytes <= inputEnd && outAt + marginBytes <= size) {
+      const head = inputView.getInt32(at, true);
+      const kind = head & 3;
+      let length = ((head & 0xff) >> 2) + 1;
+      if (kind === 0) {
+        if (length > shortLiteralBytesMax) break;
+        moveShort(inputView, at + 1, outputView, outAt, length);
+        at += 1 + length;
+      } else {
+        let offset = (head >> 8) & 0xffff;
+        if (kind === 1) {
+          offset = ((head & 0xe0) << 3) | (offset & 0xff);
+          length = ((head >> 2) & 7) + 4;
+        }
+        if (kind === 3 || offset < wordBytes || offset > outAt) break;
+        moveShort(outputView, outAt - offset, outputView, outAt, length);
+        at += 1 + kind;
+      }
+      outAt += length;
+    }
+    if (at === inputEnd) break;
     const tag = input[at] as number;
     const kind = tag & 3;
     if (kind === 0) {
@@ -127,6 +154,19 @@ function readUint(input: Uint8Array, at: number, count: number): number {
 const loopBytesMax = 64;
 /** Bytes moved at a time, as BigInts that are never allocated. Later output overwrites any excess of the last move. */
 const wordBytes = 8;
+
+/** Moves 16 or 64 bytes. The processor would mispredict the end of a loop, which costs more than the excess. */
+function moveShort(input: DataView, from: number, output: DataView, to: number, length: number): void {
+  output.setBigInt64(to, input.getBigInt64(from, true), true);
+  output.setBigInt64(to + 8, input.getBigInt64(from + 8, true), true);
+  if (length <= 16) return;
+  output.setBigInt64(to + 16, input.getBigInt64(from + 16, true), true);
+  output.setBigInt64(to + 24, input.getBigInt64(from + 24, true), true);
+  output.setBigInt64(to + 32, input.getBigInt64(from + 32, true), true);
+  output.setBigInt64(to + 40, input.getBigInt64(from + 40, true), true);
+  output.setBigInt64(to + 48, input.getBigInt64(from + 48, true), true);
+  output.setBigInt64(to + 56, input.getBigInt64(from + 56, true), true);
+}
 
 /** `room` is what both views have left. Their `byteLength` would be a call each time. */
 function moveLiteral(
