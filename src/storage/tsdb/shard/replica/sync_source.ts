@@ -33,10 +33,13 @@ export interface MissingRecords {
   readonly hasGaps: boolean;
 }
 
+/** So many samples take under a megabyte, and estimating a head anew costs as much as storing several thousand. */
+const unnoticedSamplesMax = 100_000;
+
 export class SyncSource {
   readonly #shard: number;
   readonly #deps: Deps;
-  #sampled = { samples: 0, bytesPerSeries: 0 };
+  #sampled = { series: 0, samples: 0, bytesPerSeries: 0 };
 
   constructor(shard: number, deps: Deps) {
     this.#shard = shard;
@@ -107,8 +110,12 @@ export class SyncSource {
   headBytes(): number {
     const { head } = this.#deps;
     const { series, samples } = head.stats(this.#shard);
-    if (Math.abs(samples - this.#sampled.samples) > samples / 8)
-      this.#sampled = { samples, bytesPerSeries: sentBytesPerSeries(this.#shard, head) };
+    const sampled = this.#sampled;
+    const isOutdated =
+      Math.abs(series - sampled.series) > series / 8 ||
+      Math.abs(samples - sampled.samples) > Math.max(samples / 8, unnoticedSamplesMax);
+    if (isOutdated)
+      this.#sampled = { series, samples, bytesPerSeries: sentBytesPerSeries(this.#shard, head) };
     return series * this.#sampled.bytesPerSeries;
   }
 
