@@ -1,6 +1,6 @@
 /** The account of the node's free bytes. Each thread has one, and all read the same process. */
 
-import { readFileSync } from 'node:fs';
+import { openSync, readSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
 import {
   beginShrinking,
@@ -41,11 +41,21 @@ interface ProcessMemory {
   collect(): 'begun' | undefined;
 }
 
+/** Stays open, because opening it costs more than reading it. */
+let statusFile: number | undefined;
+let statusBytes: Buffer | undefined;
+
+function readStatus(): string {
+  statusFile ??= openSync('/proc/self/status', 'r');
+  statusBytes ??= Buffer.alloc(16 << 10);
+  return statusBytes.toString('latin1', 0, readSync(statusFile, statusBytes, { position: 0 }));
+}
+
 const processMemory: ProcessMemory = {
   usedBytes() {
     try {
       // Resident memory also counts mapped storage files, which the kernel reclaims before it kills a process.
-      const kilobytes = /^RssAnon:\s*(\d+)/m.exec(readFileSync('/proc/self/status', 'latin1'))?.[1];
+      const kilobytes = /^RssAnon:\s*(\d+)/m.exec(readStatus())?.[1];
       return kilobytes === undefined ? process.memoryUsage.rss() : Number(kilobytes) * 1024;
     } catch {
       return process.memoryUsage.rss();
