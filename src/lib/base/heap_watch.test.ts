@@ -89,13 +89,17 @@ test('the young generation is shrunk after an idle minute, and kept while the th
     cpuMs: () => cpuMs,
     shrink: () => (young /= 8),
   });
-  const afterMinute = (cpuShare: number): number => {
-    cpuMs += cpuShare * 60_000;
-    nowMs += 60_000;
-    look();
+  const afterMinute = (cpuShare: number, burstMs = 0): number => {
+    cpuMs += burstMs;
+    for (let check = 0; check < 30; check++) {
+      cpuMs += cpuShare * 2_000;
+      nowMs += 2_000;
+      look();
+    }
     return young;
   };
   assert.equal(afterMinute(0.1), 64);
+  assert.equal(afterMinute(0.01, 500), 64, 'a burst is work');
   assert.equal(afterMinute(0.01), 8);
   assert.equal(afterMinute(0.01), 8, 'a small one is left alone');
   stop();

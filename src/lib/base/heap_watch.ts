@@ -21,7 +21,10 @@ const emptiedBytesMax = 4 * 1024 * 1024;
 const shrunkBytesMax = 64 * 1024 * 1024;
 /** The young generation of a thread that has just started. */
 const idleYoungBytesMax = 16 * 1024 * 1024;
-/** A thread is idle if it takes less than this share of a core for this long, which includes the usual rule intervals. */
+/**
+ * A thread is idle if every check for this long, which includes the usual rule intervals, finds it below this share of a core.
+ * An average would hide bursts of work, which need their optimized code.
+ */
 const idle = { cpuShare: 0.05, periodMs: 60_000 } as const;
 
 export interface HeapWatch {
@@ -64,12 +67,14 @@ export function watchHeap(watch: HeapWatch): () => void {
 }
 
 function idleShrinker({ clock, cpuMs, youngBytes, usedBytes, shrink }: HeapWatch): () => void {
-  let since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+  let last = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+  let idleSinceMs = last.atMs;
   return () => {
-    const elapsedMs = clock.monotonicMs() - since.atMs;
-    if (elapsedMs < idle.periodMs) return;
-    const wasIdle = cpuMs() - since.cpuMs < idle.cpuShare * elapsedMs;
-    since = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
-    if (wasIdle && youngBytes() > idleYoungBytesMax && usedBytes() <= shrunkBytesMax) shrink();
+    const now = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
+    if (now.cpuMs - last.cpuMs >= idle.cpuShare * (now.atMs - last.atMs)) idleSinceMs = now.atMs;
+    last = now;
+    if (now.atMs - idleSinceMs < idle.periodMs) return;
+    idleSinceMs = now.atMs;
+    if (youngBytes() > idleYoungBytesMax && usedBytes() <= shrunkBytesMax) shrink();
   };
 }
