@@ -16,8 +16,6 @@ const fullness = { crowded: 0.5, pressed: 0.7, critical: 0.9, full: 0.97 } as co
 const noise = 0.12;
 /** Memory that is crowded for less than this may be a daily peak. */
 const peakTicks = 86_400_000 / tickMs;
-/** The first table is made without sizes. It is reviewed this long afterwards, while there is little data to move. */
-const firstReviewsMs = [0, 90_000, 600_000];
 
 export interface ReliefInputs {
   readonly table: ShardTable;
@@ -61,7 +59,8 @@ export class ReliefSchedule {
   #isMoving = false;
   /** The crowded nodes could not be relieved further, and sizes have changed only by noise since. */
   #isBalanced = false;
-  #firstReviews: number[] = [];
+  /** The first table is made without the nodes' capacities, so it is reviewed once they are reported. */
+  #awaitsFirstReports = false;
   #watched = new Map<string, Watched>();
 
   constructor({ isGeneral, joiners }: PendingRelief) {
@@ -76,10 +75,7 @@ export class ReliefSchedule {
 
   /** Whether the donors may have changed with time alone. */
   isDue(tick: number): boolean {
-    return (
-      tick >= (this.#firstReviews[0] ?? Infinity) ||
-      [...this.#watched.values()].some((node) => hasLasted(node, tick))
-    );
+    return [...this.#watched.values()].some((node) => hasLasted(node, tick));
   }
 
   /** The table that was computed with the last relief has moved no replica. */
@@ -95,16 +91,16 @@ export class ReliefSchedule {
 
   /** The members that may give and take replicas in the next table. */
   next(inputs: ReliefInputs): Relief {
-    const { table, members, reports, tick } = inputs;
+    const { table, members, reports } = inputs;
     if (table.version === 0) {
-      this.#firstReviews = firstReviewsMs.map((ms) => tick + ms / tickMs);
+      this.#awaitsFirstReports = true;
       return { donors: [] };
     }
     const hosts = new Set(table.shards.flatMap(({ replicas }) => replicas));
     const involved = members.filter(({ id, standing }) => hosts.has(id) || standing === 'present');
     this.#watchMembers(involved, hosts, inputs);
-    if (reports.size > 0 && tick >= (this.#firstReviews[0] ?? Infinity)) {
-      this.#firstReviews.shift();
+    if (reports.size > 0 && this.#awaitsFirstReports) {
+      this.#awaitsFirstReports = false;
       this.#due.add('all');
     }
     const crowded = this.#watchSizes(inputs);

@@ -278,12 +278,11 @@ test('a replica goes elsewhere if its node runs out of room before the transfer'
 const skewed = (scale: number): TestShard[] =>
   Array.from({ length: 32 }, (_, i) => ({ series: scale * (3_500 + 40_000 / (i + 1)), bytes: 1 }));
 
-test('a new cluster evens out unequal shards, but an older one with room moves nothing', () => {
+test('a cluster with room moves nothing for unequal shards, also in its first minutes', () => {
   const skew = (world: World): number =>
     world.fullest / (sumOf(world.nodes, ({ id }) => world.fullness(id)) / 6);
   const [young, older] = [1, 2].map(() => new World(machines(6), skewed(1))) as [World, World];
-  young.run();
-  assert.ok(skew(young) <= 1.15);
+  assert.deepEqual(young.run(), []);
   older.keeper.reset();
   assert.deepEqual(older.run(), []);
   assert.ok(skew(older) > 1.2);
