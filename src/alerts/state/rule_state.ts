@@ -155,14 +155,14 @@ export class ReplicatedRuleState implements SharedGroupState {
     if (prefix === undefined || this.mustTakeOver) return false;
     const { alerts } = rule;
     if (alerts.length <= savedAlertsMax) return this.#write(prefix, alerts);
-    if (!this.#hasWarned) {
+    const active = alerts.filter(({ state }) => state !== 'inactive');
+    if (active.length > savedAlertsMax && !this.#hasWarned)
       this.#deps.log.warn(
-        { rule: rule.name, alerts: alerts.length, limit: savedAlertsMax },
+        { rule: rule.name, alerts: active.length, limit: savedAlertsMax },
         'Too many alerts to replicate; after a failover the others are restored from ALERTS_FOR_STATE',
       );
-    }
-    this.#hasWarned = true;
-    return this.#write(prefix, alerts.filter(({ state }) => state !== 'inactive').slice(0, savedAlertsMax));
+    this.#hasWarned ||= active.length > savedAlertsMax;
+    return this.#write(prefix, active.slice(0, savedAlertsMax));
   }
 
   clear(): Promise<void> {
