@@ -65,6 +65,8 @@ export function drawOptions(seed: number, isLarge?: boolean): DayOptions {
   };
 }
 
+/** With the storm's two other alerts, a rule stays within the 20,000 beyond which it warns that not all are replicated. */
+const stormMax = 19_992;
 const times = <T>(count: number, make: (index: number) => T): T[] =>
   Array.from({ length: count }, (_, index) => make(index));
 
@@ -319,7 +321,10 @@ class DayDraw {
    * scrape. Then one more alert begins.
    */
   #storm(): void {
-    const count = this.#chance.oneOf([2_000, 8_000, 8_000, 20_000]);
+    const drawn = this.#chance.oneOf([2_000, 8_000, 8_000, stormMax]);
+    const shape = this.#chance.oneOf(['steady', 'replaced', 'relabeled'] as const);
+    // The alerts of both generations are active for a while.
+    const count = shape === 'steady' ? drawn : Math.min(drawn, stormMax / 2);
     const fromMs = this.#during(0.2, 0.3);
     const [renamedMs, toMs] = [fromMs + 90 * secondMs, fromMs + 4 * minuteMs];
     const targets = (generation: number, listed: Span): Source[] =>
@@ -334,11 +339,14 @@ class DayDraw {
       incidentOf({ fromMs, toMs: renamedMs }, count),
       incidentOf({ fromMs: renamedMs, toMs }, count, count),
     ];
-    const sources = this.#chance.oneOf<Source[]>([
-      targets(0, always),
-      [...targets(0, { ...always, toMs: renamedMs }), ...targets(1, { ...always, fromMs: renamedMs })],
-      [{ ...healthy, instance: 'storm-0', series: 2 * count, incidents: relabeled }],
-    ]);
+    const sources: Source[] = {
+      steady: targets(0, always),
+      replaced: [
+        ...targets(0, { ...always, toMs: renamedMs }),
+        ...targets(1, { ...always, fromMs: renamedMs }),
+      ],
+      relabeled: [{ ...healthy, instance: 'storm-0', series: 2 * count, incidents: relabeled }],
+    }[shape];
     const oneMore = incidentOf({ ...always, fromMs: renamedMs + minuteMs }, 1, 1);
     sources.push({ ...healthy, instance: 'storm-ill', incidents: [incidentOf(always), oneMore] });
     const rule = this.#rule('storm', 'level', { route: this.#route(true), forMs: this.#seconds(0, 30) });
