@@ -42,7 +42,8 @@ test('every alert has a runbook entry, and is tested both silent and firing', ()
   ).tests;
   for (const { alert, annotations } of rules) {
     const [page = '', anchor] = annotations.runbook.split('#');
-    const anchorOf = (section: string) => section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-');
+    const anchorOf = (section: string) =>
+      section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-').replace('?', '');
     const sections = read(page).split('\n## ');
     assert.match(sections.find((section) => anchorOf(section) === anchor) ?? '', new RegExp(alert));
     const cases = tests
