@@ -23,9 +23,9 @@ import { type ClusterNode, startCluster } from './cluster_node.ts';
 import { proposalErrorCodes } from './errors.ts';
 import type { ClusterHooks } from './hooks.ts';
 import type { ClusterOptions } from './options.ts';
-import { protocolMax, protocolMin } from './protocol.ts';
 import { tickMs } from './raft/options.ts';
 import type { ShardEntry } from './ring/shard_table.ts';
+import { protocolMax, protocolMin } from './wire/protocol.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'torchring-cluster-'));
 const running = new Set<ClusterNode>();

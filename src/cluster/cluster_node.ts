@@ -1,32 +1,32 @@
 /** Starts and stops this node's share of the cluster, and wires its parts together. */
 import type { Problems } from '../lib/base/index.ts';
-import { Administration } from './administration.ts';
-import { Consensus } from './consensus.ts';
+import { Administration } from './consensus/administration.ts';
+import { Consensus } from './consensus/consensus.ts';
+import { Expiry } from './consensus/expiry.ts';
+import { PlacementReporter } from './consensus/placement_reporter.ts';
+import { Proposer } from './consensus/proposer.ts';
+import { QuorumRecovery } from './consensus/quorum_recovery.ts';
+import type { RaftGroupHooks } from './consensus/raft_group.ts';
 import type { ControlCommand } from './control/commands.ts';
 import type { ControlChange } from './control/control_state.ts';
 import type { ClusterDeps } from './deps.ts';
-import { DiskState } from './disk_state.ts';
-import { Expiry } from './expiry.ts';
 import { defaultGossipOptions } from './gossip/options.ts';
 import { startingMembers } from './gossip/starting.ts';
 import { NodeHealth } from './health/node_health.ts';
 import type { ClusterHooks } from './hooks.ts';
-import { Members } from './members.ts';
-import { Membership } from './membership.ts';
+import { Members } from './members/members.ts';
+import { Membership } from './members/membership.ts';
 import { type ClusterOptions, checkClusterOptions } from './options.ts';
 import type { AllParts } from './parts.ts';
-import { Peers } from './peers.ts';
-import type { PendingGaps } from './pending_gaps.ts';
-import { PlacementReporter } from './placement_reporter.ts';
-import { Proposer } from './proposer.ts';
-import { QuorumRecovery } from './quorum_recovery.ts';
 import { quorumOf } from './raft/progress.ts';
-import type { RaftGroupHooks } from './raft_group.ts';
-import { Shards } from './shards.ts';
+import { Shards } from './shards/shards.ts';
+import type { UnlistedData } from './shards/unlisted_data.ts';
 import { type Resources, Startup } from './startup.ts';
+import { DiskState } from './storage/disk_state.ts';
+import type { PendingGaps } from './storage/pending_gaps.ts';
+import type { VerificationNote } from './storage/verification_note.ts';
 import { Subscribers } from './subscribers.ts';
-import type { UnlistedData } from './unlisted_data.ts';
-import type { VerificationNote } from './verification_note.ts';
+import { Peers } from './wire/peers.ts';
 
 /** Starts the listener and joins the cluster. Rejects on an unusable option, disk or address, or if `ready` rejects. */
 export async function startCluster(options: ClusterOptions, deps: ClusterDeps): Promise<ClusterNode> {

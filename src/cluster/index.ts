@@ -1,6 +1,8 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterNode } from './cluster_node.ts';
-export type { Consensus } from './consensus.ts';
+export type { Consensus } from './consensus/consensus.ts';
+export type { RecoveryRequest } from './consensus/quorum_recovery.ts';
+export { VoteProposer } from './consensus/vote_proposer.ts';
 export { consumerOfEntry, spaceLimits } from './control/bounded_space.ts';
 export {
   type BucketChange,
@@ -52,7 +54,6 @@ export type { ClusterDeps } from './deps.ts';
 export { ProposalError, proposalErrorCodes } from './errors.ts';
 export { startingMembers } from './gossip/starting.ts';
 export { isLiving, type Member, type MemberMeta, type MemberState, type NodeRole } from './gossip/types.ts';
-export type { UpperHandlers } from './handlers.ts';
 export { isFailing, isOneLink } from './health/diagnosis.ts';
 export {
   isNotable,
@@ -64,12 +65,9 @@ export {
 } from './health/evidence.ts';
 export { type HealthRecord, unreachableFrom } from './health/health_records.ts';
 export type { ClusterHooks, KeyedEntries } from './hooks.ts';
-export { diskMarkKey, markDisk } from './lost_disk.ts';
-export type { Members } from './members.ts';
+export type { Members } from './members/members.ts';
 export type { ClusterOptions } from './options.ts';
 export type { ClusterParts } from './parts.ts';
-export { identityOf } from './protocol.ts';
-export type { RecoveryRequest } from './quorum_recovery.ts';
 export type { Group } from './raft/bootstrap_types.ts';
 export { generationOf } from './raft/generation.ts';
 export { Scenario } from './ring/scenario.ts';
@@ -100,6 +98,8 @@ export { firstShardCount, shardsMax, splitCount, storedShard, unknownSplit } fro
 export { readersOf } from './ring/sync_set.ts';
 export { hasTemporaryOwner } from './ring/table.ts';
 export { type Comparison, type Evidence, type VerificationTask, withNewEpochs } from './ring/verification.ts';
+export type { UnorderedWrites } from './shards/unlisted_data.ts';
 export { startCluster } from './start_cluster.ts';
-export type { UnorderedWrites } from './unlisted_data.ts';
-export { VoteProposer } from './vote_proposer.ts';
+export { diskMarkKey, markDisk } from './storage/lost_disk.ts';
+export type { UpperHandlers } from './wire/handlers.ts';
+export { identityOf } from './wire/protocol.ts';

@@ -4,7 +4,7 @@ import type { ClusterTlsFiles } from '../lib/rpc/index.ts';
 import { ClusterOptionError, parseHostPort } from '../lib/rpc/index.ts';
 import type { GossipOptions } from './gossip/options.ts';
 import type { NodeRole } from './gossip/types.ts';
-import { isNodeId } from './node_id.ts';
+import { isNodeId } from './members/node_id.ts';
 import type { RaftOptions } from './raft/options.ts';
 
 export interface ClusterOptions {

@@ -1,18 +1,18 @@
 /** The parts of a running cluster node. */
 import type { Problems } from '../lib/base/index.ts';
-import type { Administration } from './administration.ts';
-import type { Consensus } from './consensus.ts';
-import type { DiskState } from './disk_state.ts';
+import type { Administration } from './consensus/administration.ts';
+import type { Consensus } from './consensus/consensus.ts';
+import type { PlacementReporter } from './consensus/placement_reporter.ts';
+import type { QuorumRecovery } from './consensus/quorum_recovery.ts';
 import type { NodeHealth } from './health/node_health.ts';
-import type { Members } from './members.ts';
-import type { Peers } from './peers.ts';
-import type { PendingGaps } from './pending_gaps.ts';
-import type { PlacementReporter } from './placement_reporter.ts';
-import type { QuorumRecovery } from './quorum_recovery.ts';
-import type { Shards } from './shards.ts';
+import type { Members } from './members/members.ts';
+import type { Shards } from './shards/shards.ts';
+import type { UnlistedData } from './shards/unlisted_data.ts';
+import type { DiskState } from './storage/disk_state.ts';
+import type { PendingGaps } from './storage/pending_gaps.ts';
+import type { VerificationNote } from './storage/verification_note.ts';
 import type { Subscribers } from './subscribers.ts';
-import type { UnlistedData } from './unlisted_data.ts';
-import type { VerificationNote } from './verification_note.ts';
+import type { Peers } from './wire/peers.ts';
 
 export interface AllParts {
   readonly nodeId: string;

@@ -1,30 +1,30 @@
 /** Opens a node's sockets and disk. Peers and scrapes of its metrics arrive meanwhile, before its parts exist. */
 import { Problems } from '../lib/base/index.ts';
 import type { Calls } from '../lib/rpc/index.ts';
-import { proposalDeadlineMs } from './consensus.ts';
+import { proposalDeadlineMs } from './consensus/consensus.ts';
+import { PeerOutbox } from './consensus/outbox.ts';
+import { RaftGroup, type RaftGroupHooks } from './consensus/raft_group.ts';
 import { oldestVersion } from './control/cluster_version.ts';
 import type { ClusterDeps } from './deps.ts';
-import { DiskReporter } from './disk_reporter.ts';
 import { ProposalError, proposalErrorCodes } from './errors.ts';
 import type { MemberMeta } from './gossip/types.ts';
-import { nodeHandlers } from './handlers.ts';
-import { startListener } from './listener.ts';
-import type { Membership } from './membership.ts';
+import type { Membership } from './members/membership.ts';
+import { ownMeta } from './members/own_meta.ts';
+import { PeerAdmission } from './members/peer_admission.ts';
+import { listenForCluster } from './members/seed_calls.ts';
+import { StartAnnouncer } from './members/start_announcer.ts';
 import { type ClusterMetrics, type ClusterReadings, clusterMetrics } from './metrics.ts';
 import type { ClusterOptions } from './options.ts';
-import { PeerOutbox } from './outbox.ts';
-import { ownMeta } from './own_meta.ts';
 import type { AllParts } from './parts.ts';
-import { PeerAdmission } from './peer_admission.ts';
-import { PendingGaps } from './pending_gaps.ts';
 import { defaultRaftOptions } from './raft/options.ts';
-import { RaftGroup, type RaftGroupHooks } from './raft_group.ts';
-import { listenForCluster } from './seed_calls.ts';
-import { StartAnnouncer } from './start_announcer.ts';
+import { UnlistedData } from './shards/unlisted_data.ts';
+import { DiskReporter } from './storage/disk_reporter.ts';
 import type { ClusterStorage } from './storage/level_storage.ts';
+import { PendingGaps } from './storage/pending_gaps.ts';
 import { openClusterStorage } from './storage/recovery.ts';
-import { UnlistedData } from './unlisted_data.ts';
-import { VerificationNote } from './verification_note.ts';
+import { VerificationNote } from './storage/verification_note.ts';
+import { nodeHandlers } from './wire/handlers.ts';
+import { startListener } from './wire/listener.ts';
 import { openGrpcTransport, type Transport } from './wire/transport.ts';
 
 interface Stored {

@@ -6,7 +6,6 @@
 import { assert, type Random } from '../../lib/base/index.ts';
 import type { NodeRole } from '../gossip/types.ts';
 import { demotedIn, excludedIn, healthRecords, unfitToLead } from '../health/health_records.ts';
-import { markedDisk } from '../lost_disk.ts';
 import { Bootstrap } from '../raft/bootstrap.ts';
 import type {
   BootstrapEffect,
@@ -29,6 +28,7 @@ import type {
   Snapshot,
   StoredRaft,
 } from '../raft/types.ts';
+import { markedDisk } from '../storage/lost_disk.ts';
 import { AnnouncedVersions, newestVersion, oldestVersion } from './cluster_version.ts';
 import { decodeCommand, type EntrySpace, encodeCommand, entrySpaces } from './commands.ts';
 import { type ControlChange, ControlState } from './control_state.ts';

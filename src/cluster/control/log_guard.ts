@@ -1,10 +1,11 @@
 /**
  * Notices that this node started from an older copy of its disk, and keeps it from voting until it has caught up. It has
  * forgotten entries that it acknowledged, so its vote could elect a leader that lacks committed ones. The evidence is its
- * disk mark (`lost_disk.ts`), which it finds in the leader's log, or which a candidate cites in its request.
+ * disk mark (`storage/lost_disk.ts`), which it finds in the leader's log, or which a candidate cites in its request.
  */
-import { markedIndex } from '../lost_disk.ts';
+
 import type { RaftMessage } from '../raft/types.ts';
+import { markedIndex } from '../storage/lost_disk.ts';
 import type { ControlState } from './control_state.ts';
 
 export class LogGuard {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ownSamples } from '../lost_disk.ts';
+import { ownSamples } from '../storage/lost_disk.ts';
 import { version07 } from './cluster_version.ts';
 import { type ControlCommand, decodeCommand, encodeCommand } from './commands.ts';
 import { ControlState } from './control_state.ts';

@@ -1,4 +1,4 @@
-/** Reads the claims of `start_announcer.ts`. */
+/** Reads the claims of `members/start_announcer.ts`. */
 import type { Member } from './types.ts';
 
 const validMs = 30_000;

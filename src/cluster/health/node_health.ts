@@ -11,9 +11,9 @@ import {
 } from '../../../proto/gen/torchring/v1/health_pb.ts';
 import { type Clock, errorText, type Logger, type Problem, type TimedWrites } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/rpc/index.ts';
+import type { RaftGroup } from '../consensus/raft_group.ts';
 import type { ControlCommand } from '../control/commands.ts';
 import { isLiving, type Member } from '../gossip/types.ts';
-import type { RaftGroup } from '../raft_group.ts';
 import { starvedCount, starvedTimeoutFactor } from './cpu_shortage.ts';
 import { isEgress } from './egress.ts';
 import { type HealthReport, isNotable, slowMs, type Wait } from './evidence.ts';

@@ -3,7 +3,7 @@
  * returns under a new ID, and the old ID can never vote twice.
  */
 import type { Random } from '../../lib/base/index.ts';
-import { isNodeId } from '../node_id.ts';
+import { isNodeId } from '../members/node_id.ts';
 
 /** Cannot occur in a node ID. */
 const separator = '#';

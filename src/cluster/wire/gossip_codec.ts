@@ -18,7 +18,7 @@ import {
   memberStates,
   nodeRoles,
 } from '../gossip/types.ts';
-import { isNodeId } from '../node_id.ts';
+import { isNodeId } from '../members/node_id.ts';
 import { isRaftId, nodeOf } from '../raft/raft_id.ts';
 import { shardsMax } from '../ring/split.ts';
 

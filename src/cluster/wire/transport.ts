@@ -3,9 +3,9 @@
 import type { Clock, Logger } from '../../lib/base/index.ts';
 import type { Calls, NodeHandlers } from '../../lib/rpc/index.ts';
 import { ClientPool, loadCredentials, NodeServer } from '../../lib/rpc/index.ts';
+import type { PeerAdmission } from '../members/peer_admission.ts';
 import type { ClusterOptions } from '../options.ts';
-import type { PeerAdmission } from '../peer_admission.ts';
-import { identityOf } from '../protocol.ts';
+import { identityOf } from './protocol.ts';
 
 export interface Transport {
   readonly pool: Calls;

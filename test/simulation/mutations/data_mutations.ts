@@ -77,7 +77,7 @@ export const dataMutations: readonly Mutation[] = [
   },
   {
     ...broken('stays in sync without what it had not synced', {
-      file: 'disk_reporter.ts',
+      file: 'storage/disk_reporter.ts',
       find: 'lostPowerSinceMs !== undefined',
       replace: 'false',
     }),

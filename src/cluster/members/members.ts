@@ -1,0 +1,66 @@
+/** Who is in the cluster, according to gossip and to the Raft group. */
+import { type ClusterVersion, clusterVersions } from '../control/cluster_version.ts';
+import type { GroupNode } from '../control/group_node.ts';
+import type { ControlMember } from '../control/members.ts';
+import type { Member, MemberMeta } from '../gossip/types.ts';
+import type { UnlistedData } from '../shards/unlisted_data.ts';
+import type { Membership } from './membership.ts';
+
+type Announcement = Partial<Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow'>>;
+
+export class Members {
+  readonly #gossip: Membership;
+  readonly #node: GroupNode;
+  readonly #unlisted: UnlistedData;
+
+  constructor(gossip: Membership, node: GroupNode, unlisted: UnlistedData) {
+    this.#gossip = gossip;
+    this.#node = node;
+    this.#unlisted = unlisted;
+  }
+
+  /** All known members, including this one. Members that are dead or have left stay listed for a day. */
+  all(): readonly Member[] {
+    return this.#gossip.members();
+  }
+
+  get(id: string): Member | undefined {
+    return this.#gossip.member(id);
+  }
+
+  /** The committed member list, sorted by ID; empty before the first table. */
+  committed(): readonly ControlMember[] {
+    return this.#node.state.members;
+  }
+
+  /** The committed cluster version, which never goes back. Changes come with `onMembers`. */
+  get version(): number {
+    return this.#node.version;
+  }
+
+  /** Whether every member, including those that are down, understands the formats of this release. */
+  hasVersion(version: ClusterVersion): boolean {
+    return this.version >= clusterVersions[version];
+  }
+
+  /** A number that changes when the node loses its disk, no later than the shard table reflects the loss. */
+  diskOf(nodeId: string): number {
+    return this.#node.disks.diskOf(nodeId);
+  }
+
+  /** Whether a member may have data that the table does not list. */
+  hasUnlistedData({ meta, incarnation }: Member): boolean {
+    return meta.hasUnlistedData || this.#unlisted.isNewsOf(meta.id, incarnation);
+  }
+
+  /** By state, without the forgotten members. */
+  counts(): Readonly<Partial<Record<string, number>>> {
+    const forgotten = this.committed().filter(({ status }) => status === 'forgotten');
+    return this.#gossip.counts((id) => !forgotten.some((one) => one.id === id));
+  }
+
+  /** Tells the other members. On `isStopping`, the leader gives this node's shards to other in-sync replicas. */
+  announce(news: Announcement): void {
+    this.#gossip.setMeta(news);
+  }
+}
