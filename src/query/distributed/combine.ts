@@ -4,19 +4,14 @@
  */
 
 import { inSlices } from '../../lib/base/index.ts';
+import { graverFault } from '../../lib/model/index.ts';
 import {
   decodePartialInSteps,
   encodePartialInSteps,
   mergePartials,
   type PartialAggregate,
 } from '../promql/index.ts';
-import {
-  errorResponse,
-  gravestReason,
-  okResponseInSteps,
-  openResponse,
-  type Unreadable,
-} from './response.ts';
+import { errorResponse, okResponseInSteps, openResponse, type Unreadable } from './response.ts';
 import type { ShardRead } from './shard_reads.ts';
 
 type Pacing = Parameters<typeof mergePartials>[2];
@@ -52,5 +47,5 @@ export async function combineResponses(
 function joined(a: Unreadable | undefined, b: Unreadable | undefined): Unreadable | undefined {
   return a === undefined || b === undefined
     ? (a ?? b)
-    : { shards: [...a.shards, ...b.shards], reason: gravestReason([a.reason, b.reason]) ?? '' };
+    : { ...graverFault(a, b), shards: [...a.shards, ...b.shards] };
 }

@@ -292,13 +292,23 @@ test('a node reports the shards that it cannot read, and the rest is returned', 
       const cluster = new MemoryCluster(threeNodes(), 2);
       cluster.nearNode = near;
       cluster.combines = true;
-      cluster.unreadable.set('b', { shards: [3], reason: 'page 7 is damaged' });
+      cluster.unreadable.set('b', { shards: [3], kind: 'unreadable', reason: 'page 7 is damaged' });
       const response = await coordinate(cluster, expr, { range: at });
       assert.equal(response.isUnsettled, true);
       assert.deepEqual(response.warnings, [
         'incomplete answer: node b cannot read its disk (page 7 is damaged); its data for shard 3 is missing',
       ]);
     }
+  }
+});
+
+test('whether rules wait for a shard follows from the kind of its fault, whatever the reason says', async () => {
+  const waits = { unreadable: true, bucket: true, lost: false, doubt: false } as const;
+  for (const kind of ['unreadable', 'bucket', 'lost', 'doubt'] as const) {
+    const cluster = new MemoryCluster(threeNodes(), 2);
+    cluster.combines = true;
+    cluster.unreadable.set('b', { shards: [3], kind, reason: 'has yet to open a file' });
+    assert.equal((await coordinate(cluster, 'sum(m)', { range: at })).isUnsettled, waits[kind], kind);
   }
 });
 
@@ -387,7 +397,7 @@ test('an instant query over local series reads shards in batches that are opened
   for (const moves of [false, true]) {
     const cluster = new MemoryCluster(shards);
     cluster.nearNode = 'a';
-    cluster.unreadable.set('a', { shards: [3], reason: 'page 7 is damaged' });
+    cluster.unreadable.set('a', { shards: [3], kind: 'unreadable', reason: 'page 7 is damaged' });
     let reads = 0;
     cluster.onExecute = () => {
       if (++reads === 2 && moves) cluster.move(shards);

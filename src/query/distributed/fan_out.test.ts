@@ -97,7 +97,7 @@ test('shards that a nearby replica cannot read are read from the others', async 
 
     override async execute(at: ShardsAt): Promise<Uint8Array[]> {
       const [response = new Uint8Array()] = await super.execute(at);
-      const damaged = { shards: [1], reason: 'window_damaged' };
+      const damaged = { shards: [1], kind: 'unreadable', reason: 'window_damaged' } as const;
       return [at.nodeId === 'b' ? okResponse(Uint8Array.of(0), damaged) : response];
     }
   }
@@ -114,8 +114,8 @@ test('shards that a nearby replica cannot read are read from the others', async 
 
 test('a doubt about a node does not hide that its data is missing', () => {
   const gaps = new Gaps();
-  gaps.add({ nodeId: 'a', shards: [0] }, 'has yet to apply a deletion', true);
-  gaps.add({ nodeId: 'a', shards: [1] }, 'is down', false);
+  gaps.add({ nodeId: 'a', shards: [0] }, { kind: 'doubt', reason: 'has yet to apply a deletion' }, true);
+  gaps.add({ nodeId: 'a', shards: [1] }, { kind: 'unreadable', reason: 'is down' }, false);
   assert.deepEqual(gaps.warnings(), [
     'incomplete answer: node a is down; its data for shards 0-1 is missing',
   ]);

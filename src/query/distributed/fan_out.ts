@@ -5,12 +5,10 @@
 import { CodedError, errorText } from '../../lib/base/index.ts';
 import {
   type Assignment,
-  bucketReason,
-  doubtReason,
-  lostSamplesReason,
   type Matcher,
   type PartsPlan,
   type SeriesColumns,
+  type ShardFault,
   type ShardsAt,
   StaleTableError,
 } from '../../lib/model/index.ts';
@@ -119,7 +117,8 @@ export class FanOut {
           mayBeNear = false;
           continue;
         }
-        for (const away of assignment.missing) gaps.add(away, away.reason ?? 'is down', away.isSettled);
+        for (const away of assignment.missing)
+          gaps.add(away, leftOut(away.reason ?? 'is down'), away.isSettled);
         if (assignment.lacksQuorum) gaps.addNoQuorum();
         this.gaps.join(gaps);
         return done;
@@ -279,7 +278,7 @@ export class Attempt {
     const wasPassedOver = this.#silent.has(at.nodeId);
     const reason = this.#silent.get(at.nodeId);
     if (reason !== undefined) {
-      this.#gaps.add(at, reason, false);
+      this.#gaps.add(at, leftOut(reason), false);
       return [];
     }
     try {
@@ -309,19 +308,19 @@ export class Attempt {
 
   #addFailed(at: ShardsAt, error: unknown, signal: AbortSignal): void {
     this.#throwFinal(error, signal);
-    this.#gaps.add(at, silenceOf(error), false);
+    this.#gaps.add(at, leftOut(silenceOf(error)), false);
   }
 
-  #addUnreadable({ nodeId }: ShardsAt, { shards, reason }: Unreadable): void {
-    const isDoubt = reason.startsWith(doubtReason);
+  #addUnreadable({ nodeId }: ShardsAt, { shards, kind, reason }: Unreadable): void {
     // The warning about the quorum says as much.
-    if (isDoubt && this.assignment.lacksQuorum) return;
+    if (kind === 'doubt' && this.assignment.lacksQuorum) return;
+    const fault = kind === 'unreadable' ? leftOut(`cannot read its disk (${reason})`) : { kind, reason };
     // Rules wait neither for a proof nor for samples that do not come back.
-    if (isDoubt || reason.startsWith(lostSamplesReason)) this.#gaps.add({ nodeId, shards }, reason, true);
-    else if (reason.startsWith(bucketReason)) this.#gaps.add({ nodeId, shards }, reason, false);
-    else this.#gaps.add({ nodeId, shards }, `cannot read its disk (${reason})`, false);
+    this.#gaps.add({ nodeId, shards }, fault, kind === 'doubt' || kind === 'lost');
   }
 }
+
+const leftOut = (reason: string): ShardFault => ({ kind: 'unreadable', reason });
 
 function silenceOf(error: unknown): string {
   return `did not answer (${error instanceof CodedError ? error.code : errorText(error)})`;

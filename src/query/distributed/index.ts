@@ -31,7 +31,6 @@ export type { NearReplicas, OpenShards, Replicas, SeriesPlacement } from './repl
 export { decodeBatch, encodeBatch, isBatch } from './request_batches.ts';
 export {
   errorResponse,
-  gravestReason,
   okResponse,
   okResponseInSteps,
   openResponse,

@@ -49,7 +49,7 @@ test('the labels of the asking thread are read without a request, and its unread
     near.calls.filter((call) => call.startsWith('a ')),
     ['a near 0'],
   );
-  near.unreadable.set('a', { shards: [0], reason: 'bad block' });
+  near.unreadable.set('a', { shards: [0], kind: 'unreadable', reason: 'bad block' });
   assert.match((await findStrings(near, everything, undefined, budget())).warnings.join(), /bad block/);
 });
 

@@ -1,7 +1,6 @@
 /** The shards that are missing from a result, by node. */
 
-import { bucketReason, doubtReason, lostSamplesReason, type ShardsAt } from '../../lib/model/index.ts';
-import { gravestReason } from './response.ts';
+import { graverFault, type ShardFault, type ShardsAt } from '../../lib/model/index.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
 export function formatShards(shards: Iterable<number>): string {
@@ -21,7 +20,7 @@ const noQuorumWarning =
 
 /** Collects gaps while a query runs; a node that fails several fragments is named once. */
 export class Gaps {
-  readonly #byNode = new Map<string, { reason: string; shards: Set<number> }>();
+  readonly #byNode = new Map<string, { fault: ShardFault; shards: Set<number> }>();
   #isUnsettled = false;
   #lacksQuorum = false;
 
@@ -36,15 +35,13 @@ export class Gaps {
 
   /** The nodes whose data was read, but is in doubt. */
   get doubted(): string[] {
-    return [...this.#byNode].flatMap(([nodeId, { reason }]) =>
-      reason.startsWith(doubtReason) ? nodeId : [],
-    );
+    return [...this.#byNode].flatMap(([nodeId, { fault }]) => (fault.kind === 'doubt' ? nodeId : []));
   }
 
-  add({ nodeId, shards }: ShardsAt, reason: string, isSettled: boolean): void {
+  add({ nodeId, shards }: ShardsAt, fault: ShardFault, isSettled: boolean): void {
     if (!isSettled) this.#isUnsettled = true;
-    const known = this.#byNode.get(nodeId) ?? { reason, shards: new Set() };
-    known.reason = gravestReason([known.reason, reason]) ?? reason;
+    const known = this.#byNode.get(nodeId) ?? { fault, shards: new Set() };
+    known.fault = graverFault(known.fault, fault);
     for (const shard of shards) known.shards.add(shard);
     this.#byNode.set(nodeId, known);
   }
@@ -57,8 +54,8 @@ export class Gaps {
   /** Adds the gaps of another collection. */
   join(other: Gaps): void {
     this.#lacksQuorum ||= other.#lacksQuorum;
-    for (const [nodeId, { reason, shards }] of other.#byNode) {
-      this.add({ nodeId, shards: [...shards] }, reason, !other.#isUnsettled);
+    for (const [nodeId, { fault, shards }] of other.#byNode) {
+      this.add({ nodeId, shards: [...shards] }, fault, !other.#isUnsettled);
     }
   }
 
@@ -66,12 +63,13 @@ export class Gaps {
   warnings(): string[] {
     const ofNodes = [...this.#byNode]
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([nodeId, { reason, shards }]) => {
+      .map(([nodeId, { fault, shards }]) => {
+        const { kind, reason } = fault;
         const noun = shards.size === 1 ? 'shard' : 'shards';
-        if (reason.startsWith(lostSamplesReason)) return `incomplete answer: node ${nodeId} ${reason}`;
-        if (reason.startsWith(doubtReason))
+        if (kind === 'lost') return `incomplete answer: node ${nodeId} ${reason}`;
+        if (kind === 'doubt')
           return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} may be out of date`;
-        const data = reason.startsWith(bucketReason) ? 'older data' : 'its data';
+        const data = kind === 'bucket' ? 'older data' : 'its data';
         return `incomplete answer: node ${nodeId} ${reason}; ${data} for ${noun} ${formatShards(shards)} is missing`;
       });
     return this.#lacksQuorum ? [noQuorumWarning, ...ofNodes] : ofNodes;

@@ -108,8 +108,8 @@ test('nothing counts as absent while a shard cannot be read', async () => {
   const faults: ((cluster: MemoryCluster) => void)[] = [
     (cluster) => cluster.away.set('n1', { isSettled: false }),
     (cluster) => cluster.failing.set('n2', new Error('refused')),
-    (cluster) => cluster.unreadable.set('n0', { shards: [0], reason: 'disk' }),
-    (cluster) => cluster.unreadable.set('n1', { shards: [1], reason: 'disk' }),
+    (cluster) => cluster.unreadable.set('n0', { shards: [0], kind: 'unreadable', reason: 'disk' }),
+    (cluster) => cluster.unreadable.set('n1', { shards: [1], kind: 'unreadable', reason: 'disk' }),
   ];
   for (const fault of faults) {
     const cluster = newCluster();

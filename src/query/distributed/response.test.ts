@@ -11,10 +11,23 @@ import { errorResponse, okResponse, okResponseInSteps, openResponse } from './re
 test('a large payload is copied into its response in several steps', () => {
   const payload = Buffer.alloc(9e6, 'abcdefg');
   assert.equal([...okResponseInSteps(payload)].length, 2);
-  for (const unreadable of [undefined, { shards: [3], reason: 'damaged' }]) {
+  for (const unreadable of [undefined, { shards: [3], kind: 'lost', reason: 'damaged' } as const]) {
     const opened = openResponse(okResponse(payload, unreadable));
     assert.ok(payload.equals(opened.payload));
     assert.deepEqual(opened.unreadable, unreadable);
+  }
+});
+
+test('the kind of a fault arrives also from a node of 0.8.0, which sends only its reason', () => {
+  const reasons = {
+    doubt: 'has yet to apply a deletion',
+    lost: 'lost samples to disk damage (an hour)',
+    bucket: 'cannot read the bucket (timeout)',
+    unreadable: 'page 7 is damaged',
+  };
+  for (const [kind, reason] of Object.entries(reasons)) {
+    const response = okResponse(new Uint8Array(), { shards: [3], reason } as never);
+    assert.deepEqual(openResponse(response).unreadable, { shards: [3], kind, reason });
   }
 });
 

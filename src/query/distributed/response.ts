@@ -4,9 +4,10 @@
  * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
 import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.ts';
-import { doubtReason, lostSamplesReason, StaleTableError } from '../../lib/model/index.ts';
+import { type ShardFault, StaleTableError } from '../../lib/model/index.ts';
 import { SeriesApartError } from '../../lib/promql/index.ts';
 import { QueryError, type QueryErrorType } from '../promql/index.ts';
+import { faultKindFrom0_8 } from './compat/fault_0_8.ts';
 import { limitFrom0_8 } from './compat/limit_0_8.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
 import type { ShardRead } from './shard_reads.ts';
@@ -19,19 +20,13 @@ const bytesPerStep = 4 << 20;
 const seriesApart = 'series_apart';
 
 /** Shards that are here and could not be read, and why. */
-export interface Unreadable {
+export interface Unreadable extends ShardFault {
   readonly shards: readonly number[];
-  readonly reason: string;
-}
-
-/** The reason to report of several. An unreadable shard comes first, because rules wait for it. */
-export function gravestReason(reasons: readonly string[]): string | undefined {
-  const certain = reasons.filter((one) => !one.startsWith(doubtReason));
-  return certain.find((one) => !one.startsWith(lostSamplesReason)) ?? certain[0] ?? reasons[0];
 }
 
 /** Older executors write only the gaps. */
-interface WireNotes extends Unreadable {
+interface WireNotes extends Omit<Unreadable, 'kind'> {
+  readonly kind?: Unreadable['kind'];
   readonly reads?: readonly ShardRead[];
 }
 
@@ -111,10 +106,10 @@ export function openResponse(response: Uint8Array): Opened {
     const size = new DataView(response.buffer, response.byteOffset, response.byteLength).getUint32(1, true);
     const end = notesHeaderBytes + size;
     const text = new TextDecoder().decode(response.subarray(notesHeaderBytes, end));
-    const { reads, shards, reason } = JSON.parse(text) as WireNotes;
+    const { reads, shards, reason, kind = faultKindFrom0_8(reason) } = JSON.parse(text) as WireNotes;
     return {
       payload: response.subarray(end),
-      ...(shards.length === 0 ? {} : { unreadable: { shards, reason } }),
+      ...(shards.length === 0 ? {} : { unreadable: { shards, kind, reason } }),
       ...(reads === undefined ? {} : { reads }),
     };
   }

@@ -2,11 +2,13 @@
 import { Column } from '../../formats/series/index.ts';
 import { CodedError, errorText, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import {
+  graverFault,
   type Labels,
   type Matcher,
   type PartsPlan,
   type PastChangeList,
   type SeriesColumns,
+  type ShardFault,
   StaleTableError,
   seriesPage,
 } from '../../lib/model/index.ts';
@@ -23,7 +25,6 @@ import {
 } from '../../storage/tsdb/index.ts';
 import {
   type ExemplarSeries,
-  gravestReason,
   type LocalShards,
   type LookupRequest,
   matcherSets,
@@ -49,7 +50,7 @@ export class ShardsView implements LocalShards {
   readonly #stores: readonly ShardReader[];
   /** Each store's incarnation when the view was created. A dropped replica is emptied, even while a query is paused. */
   #incarnations: readonly number[];
-  readonly #unread: Map<number, string>;
+  readonly #unread: Map<number, ShardFault>;
   readonly #onRead: ((range: TimeRange) => void) | undefined;
   readonly #groups: ShardGroups;
   /** In a view of one shard, restricts selections to these series. */
@@ -59,7 +60,7 @@ export class ShardsView implements LocalShards {
 
   constructor(
     stores: readonly ShardReader[],
-    unopened: Map<number, string>,
+    unopened: Map<number, ShardFault>,
     pastChanges: PastChangeList,
     groups: ShardGroups,
     onRead?: (range: TimeRange) => void,
@@ -78,8 +79,8 @@ export class ShardsView implements LocalShards {
 
   /** The shards omitted from results so far. */
   get unreadable(): Unreadable | undefined {
-    const reason = gravestReason([...this.#unread.values()]);
-    return reason === undefined ? undefined : { shards: [...this.#unread.keys()], reason };
+    if (this.#unread.size === 0) return undefined;
+    return { ...[...this.#unread.values()].reduce(graverFault), shards: [...this.#unread.keys()] };
   }
 
   async select(request: SelectRequest): Promise<readonly SeriesColumns[]> {
@@ -253,7 +254,7 @@ export class ShardsView implements LocalShards {
     const { shard, incarnation } = this.#stores[at] as ShardReader;
     assertCurrent(this.#stores[at]);
     if (incarnation === this.#incarnations[at]) return true;
-    this.#unread.set(shard, 'the replica was removed during the query');
+    this.#unread.set(shard, { kind: 'unreadable', reason: 'the replica was removed during the query' });
     return false;
   }
 
@@ -268,7 +269,10 @@ export class ShardsView implements LocalShards {
   #leaveOut(store: Pick<ShardReader, 'shard'>, error: unknown): never[] {
     assertCurrent(this.#stores.find(({ shard }) => shard === store.shard));
     if (!(error instanceof CodedError) || !unreadableCodes.includes(error.code)) throw error;
-    this.#unread.set(store.shard, errorText(error));
+    this.#unread.set(store.shard, {
+      kind: isBucketError(error) ? 'bucket' : 'unreadable',
+      reason: errorText(error),
+    });
     return [];
   }
 }

@@ -1,12 +1,10 @@
 /** Delays a worker's reads until its shards are open and have applied the deletions that the reader knows. */
 import { type Clock, delay } from '../../lib/base/index.ts';
-import { doubtReason } from '../../lib/model/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import { missedDeletionError } from './errors.ts';
 import type { HostedShards } from './hosted_shards.ts';
 
 const waitMaxMs = 1_000;
-const unverifiedReason = `${doubtReason} verify its replicas after a restart`;
 
 export class DeletionFence {
   readonly #view: ClusterView;
@@ -33,11 +31,11 @@ export class DeletionFence {
   doubtOf(shard: number): string | undefined {
     const overdue = this.#overdue.get(shard);
     if (overdue !== undefined) {
-      if (this.#lacks(shard, overdue)) return `${doubtReason} apply a deletion`;
+      if (this.#lacks(shard, overdue)) return 'has yet to apply a deletion';
       this.#overdue.delete(shard);
     }
-    if (this.#view.hasPendingLoss(shard)) return `${doubtReason} report a gap`;
-    return this.#view.isUnverified(shard) ? unverifiedReason : undefined;
+    if (this.#view.hasPendingLoss(shard)) return 'has yet to report a gap';
+    return this.#view.isUnverified(shard) ? 'has yet to verify its replicas after a restart' : undefined;
   }
 
   #lacks(shard: number, deletion: number): boolean {

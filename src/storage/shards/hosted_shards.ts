@@ -17,6 +17,7 @@ import {
   type Matcher,
   type PartsPlan,
   PastChanges,
+  type ShardFault,
   type Split,
   type UnevenRetention,
 } from '../../lib/model/index.ts';
@@ -76,7 +77,7 @@ export interface HostedShardsOptions {
 export interface ReadableShards {
   readonly stores: readonly ShardReader[];
   /** Why a shard has no store, or one that is in doubt. */
-  readonly unopened: Map<number, string>;
+  readonly unopened: Map<number, ShardFault>;
   readonly pastChanges: PastChanges;
   readonly groups: ShardGroups;
   readonly onRead: (range: TimeRange) => void;
@@ -469,14 +470,15 @@ export class HostedShards {
   /** The stores of the given shards that are open here, for a query to read. */
   readable(shards: readonly number[]): ReadableShards {
     const stores: ShardReader[] = [];
-    const unopened = new Map<number, string>();
+    const unopened = new Map<number, ShardFault>();
     // This runs over all shards for each small query, so it is kept minimal.
     for (const shard of shards) {
       const store = this.#stores.get(shard);
       const doubt = this.doubtOf(shard);
-      if (doubt !== undefined) unopened.set(shard, doubt);
+      if (doubt !== undefined) unopened.set(shard, { kind: 'doubt', reason: doubt });
       if (store !== undefined) stores.push(store);
-      else if (this.#unopened.has(shard)) unopened.set(shard, this.#unopened.get(shard) as string);
+      else if (this.#unopened.has(shard))
+        unopened.set(shard, { kind: 'unreadable', reason: this.#unopened.get(shard) as string });
     }
     const onRead = (range: TimeRange): void => this.damage.explainLosses(shards, range, unopened);
     return { stores, unopened, pastChanges: this.pastChanges, groups: this.#groups, onRead };

@@ -1,6 +1,6 @@
 /** What the stores of one worker have lost to damage, by shard. */
 import type { Clock } from '../../lib/base/index.ts';
-import { doubtReason, lostSamplesReason } from '../../lib/model/index.ts';
+import { graverFault, type ShardFault } from '../../lib/model/index.ts';
 import {
   formatRange,
   type Loss,
@@ -73,15 +73,21 @@ export class StoreDamage {
     this.#uncovered = Map.groupBy(uncovered, ({ shard }) => shard);
   }
 
-  /** Adds to `reasons` the shards for which a read of this range has to carry a warning. */
-  explainLosses(shards: readonly number[], { fromMs, toMs }: TimeRange, reasons: Map<number, string>): void {
+  /** Adds to `faults` the shards for which a read of this range has to carry a warning. */
+  explainLosses(
+    shards: readonly number[],
+    { fromMs, toMs }: TimeRange,
+    faults: Map<number, ShardFault>,
+  ): void {
     if (this.#uncovered.size === 0) return;
     const losses = shards
       .flatMap((shard) => this.#uncovered.get(shard) ?? [])
       .filter((loss) => loss.fromMs <= toMs && loss.toMs >= fromMs);
     if (losses.length === 0) return;
-    const reason = `${lostSamplesReason} (${formatRange(losses)})`;
-    for (const { shard } of losses)
-      if (reasons.get(shard)?.startsWith(doubtReason) !== false) reasons.set(shard, reason);
+    const fault: ShardFault = {
+      kind: 'lost',
+      reason: `lost samples to disk damage (${formatRange(losses)})`,
+    };
+    for (const { shard } of losses) faults.set(shard, graverFault(faults.get(shard), fault));
   }
 }

@@ -14,6 +14,7 @@ import {
   Labels,
   type Matcher,
   type SeriesColumns,
+  type ShardFault,
 } from '../../lib/model/index.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
 import { heldSinceMs } from '../ingest/index.ts';
@@ -118,9 +119,9 @@ export class ShardReads {
     if (down !== undefined) throw unavailable(`node ${down.nodeId} has data of shard ${shard} and is down`);
     if (assignment.scattered.some(({ shards }) => shards.includes(shard)))
       throw unavailable(`shard ${shard} has a pending handoff`);
-    const losses = new Map<number, string>();
+    const losses = new Map<number, ShardFault>();
     this.#hosted.damage.explainLosses([shard], range, losses);
-    if (losses.size > 0) throw unavailable(`shard ${shard}: ${losses.get(shard)}`);
+    if (losses.size > 0) throw unavailable(`shard ${shard}: ${losses.get(shard)?.reason}`);
     const gap = this.#gapsIn(shard, range).find((one) => isLoss(one) && !isDoubt(one));
     if (gap === undefined) return entry.epoch;
     // Waiting does not help, so the client must not retry.

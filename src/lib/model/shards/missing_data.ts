@@ -9,11 +9,25 @@ export interface UnevenRetention {
   readonly refillMark?: number;
 }
 
-/** Prefix of the unreadable-shard reason for a shard that lost some history but is otherwise served. */
-export const lostSamplesReason = 'lost samples to disk damage';
+/** Why a node's part of a result is incomplete. */
+export interface ShardFault {
+  /**
+   * - `unreadable`: the shard was left out.
+   * - `bucket`: its blocks in the bucket were left out.
+   * - `lost`: it has lost some history, but is otherwise served.
+   * - `doubt`: it was read, but another replica may know better.
+   */
+  readonly kind: 'unreadable' | 'bucket' | 'lost' | 'doubt';
+  /** For the warning. A coordinator of release 0.8.0 tells the kind by its first words. */
+  readonly reason: string;
+}
 
-/** Prefix of the reason when a shard's blocks in the bucket cannot be read. */
+/** How the reason begins when a shard's blocks in the bucket cannot be read. */
 export const bucketReason = 'cannot read the bucket';
 
-/** Prefix of the reason for a shard that was read, but that another replica may know better. */
-export const doubtReason = 'has yet to';
+/** Data that was left out is the gravest, because rules wait for it. */
+const gravities = { unreadable: 2, bucket: 2, lost: 1, doubt: 0 } as const;
+
+/** The fault to report of two. */
+export const graverFault = (first: ShardFault | undefined, next: ShardFault): ShardFault =>
+  first === undefined || gravities[next.kind] > gravities[first.kind] ? next : first;

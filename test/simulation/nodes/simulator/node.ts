@@ -28,7 +28,6 @@ import {
 } from '../../../../src/lib/base/index.ts';
 import { callThread } from '../../../../src/lib/calls/index.ts';
 import {
-  bucketReason,
   encodeWriteBatch,
   type KnownGap,
   type SeriesColumns,
@@ -516,10 +515,7 @@ export class VirtualNode {
       const responses = await client.request(request).finally(() => client.retire());
       try {
         const opened = responses.map((response) => openResponse(response));
-        if (
-          waitedMs > bucketWaitMs ||
-          !opened.some(({ unreadable }) => unreadable?.reason.startsWith(bucketReason))
-        )
+        if (waitedMs > bucketWaitMs || !opened.some(({ unreadable }) => unreadable?.kind === 'bucket'))
           return opened.flatMap((one) => decodeSeries(one.payload));
       } catch (error) {
         // A query would retry too: the placement changed during the read, or the first table is on its way to the worker.
