@@ -89,9 +89,9 @@ function codesOf(path: string, text: string): string[] {
   return [...made, ...all(text, /super\(\s*'([A-Za-z_]+)'/g), ...listed, ...unions];
 }
 
-test('docs/reference/errors.md has every error code of the modules, and no other', () => {
+test('the two pages of errors have every error code of the modules, and no other', () => {
   const codes = [...sources].flatMap(([path, text]) => codesOf(path, text));
-  const page = read('docs/reference/errors.md');
+  const page = `${read('docs/reference/errors.md')}${read('docs/design/errors.md')}`;
   const errorTypes = firstColumn(section(page, 'What HTTP clients see'));
   const documented = firstColumn(page);
   const missing = sorted(codes).filter((code) => !documented.includes(code));
