@@ -140,6 +140,7 @@ export class MemoryAccount implements MemoryUse {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#readAgainMs) {
       this.#readAgainMs = nowMs + readingMs;
+      // Garbage and caches must not make the reading look as if new series had to be rationed.
       this.#holds(() => this.#read('growth') > 0);
     }
     return this.#usedBytes;
@@ -181,14 +182,15 @@ export class MemoryAccount implements MemoryUse {
     if (fits()) return true;
     const startMs = this.#clock.monotonicMs();
     const grownBytes = this.#process.threadBytes() - this.#collected.threadBytes;
-    if (startMs < this.#collected.againMs && grownBytes < garbageShare * marginBytes(this.limitBytes))
-      return false;
+    const hasLittleGarbage = grownBytes < garbageShare * marginBytes(this.limitBytes);
+    if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
     this.slack.dropCaches?.();
     const isBegun = this.#process.collect() === 'begun';
     const spacingMs = isBegun
       ? backgroundSpacingMs
       : (this.#clock.monotonicMs() - startMs) * collectionSpacing;
     this.#collected = { threadBytes: this.#process.threadBytes(), againMs: startMs + spacingMs };
+    // A collection in the background has freed nothing yet.
     return !isBegun && fits();
   }
 }

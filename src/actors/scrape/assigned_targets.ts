@@ -100,6 +100,7 @@ export class AssignedTargets {
       if (keys.length === countMax || !admission.mayGrow(targetBytes, promisedBytes())) break;
       take(target);
     }
+    // A target whose series are stored is not growth, so it may use the memory that new ones must leave.
     let checks = countMax - keys.length;
     for (const id of this.#unchecked) {
       if (checks-- === 0 || !admission.mayResume(targetBytes + promisedBytes())) break;

@@ -432,16 +432,14 @@ export class ScrapeManager {
       },
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
+    // A reload changes no owner, unless the target has not been scraped since it came.
+    const isTakenOver = !isNew && (replaced?.status.lastScrapeMs ?? 0) === 0;
     const running: RunningTarget = {
       target,
       shard,
       lease,
       writers: () => this.#writersOf(running, describe()),
-      // A reload changes no owner, unless the target has not been scraped since it came.
-      formerOwner:
-        isNew || replaced?.status.lastScrapeMs
-          ? undefined
-          : (replaced?.formerOwner ?? this.#formerOwners.get(shard()) ?? ''),
+      formerOwner: isTakenOver ? (replaced?.formerOwner ?? this.#formerOwners.get(shard()) ?? '') : undefined,
       status,
       refusal,
       pool,

@@ -185,10 +185,12 @@ export class TargetRoute {
     const isUnlikely = isFirst && this.pinned === undefined && hints.peerFor(host) !== undefined;
     yield { node: usual, headStartMs: isUnlikely ? Math.min(headStartMs.unlikely, stepMs) : stepMs };
     // Each node tries a dead target once. After that they take turns, at less than one connection for each scrape.
-    let retries = (seed + this.#misses) % 3 === 0 ? 0 : 1;
+    let mayRetry = (seed + this.#misses) % 3 !== 0;
     for (const node of this.#othersThan(usual)) {
-      if (ahead.includes(node)) continue;
-      if (this.#failures?.get(node)?.isSent !== false || retries-- > 0) yield { node, headStartMs: stepMs };
+      const hasFailedToConnect = this.#failures?.get(node)?.isSent === false;
+      if (ahead.includes(node) || (hasFailedToConnect && !mayRetry)) continue;
+      if (hasFailedToConnect) mayRetry = false;
+      yield { node, headStartMs: stepMs };
     }
   }
 
@@ -245,7 +247,8 @@ export class TargetRoute {
     // A pin on this node stays for the target's next owner.
     if (succeeded === self) return isOwn ? this.pinned : undefined;
     const isPeerPinned = this.pinned !== undefined && !isOwn;
-    return isPeerPinned || this.#failures?.get(self)?.isSent === true ? succeeded : this.pinned;
+    const hasOwnRequestFailed = this.#failures?.get(self)?.isSent === true;
+    return isPeerPinned || hasOwnRequestFailed ? succeeded : this.pinned;
   }
 
   /** This node could not connect. Once it can, it fetches again. Never rejects. */

@@ -48,7 +48,7 @@ interface Evaluation {
   readonly signal: AbortSignal;
 }
 
-/** Each alert is compared with each skipped series, so further series count only by their job and instance. */
+/** Each alert is compared with each skipped series, so as many again count only by their job and instance, and the rest by their job. */
 const skippedSeriesMax = 1_000;
 
 const targetOf = (job = '', instance = ''): Labels => Labels.fromRecord({ job, instance });
@@ -101,7 +101,7 @@ async function skippedSeries(
   inputs: MissingInputs,
 ): Promise<Labels[]> {
   const admits = (job: string): boolean => selector.every((one) => one.name !== 'job' || one.matches(job));
-  const selected = skipped.filter(({ jobs }) => jobs?.some(admits) !== false);
+  const selected = skipped.filter(({ jobs }) => jobs === undefined || jobs.some(admits));
   if (selected.length === 0) return [];
   const matchers = selected.every(({ jobs }) => jobs !== undefined)
     ? [...selector, Matcher.oneOf('job', new Set(selected.flatMap(({ jobs = [] }) => jobs)))]
@@ -114,15 +114,15 @@ async function skippedSeries(
   const missing = new Map<string, Labels>();
   await forEachPaced(read, evaluation, (series) => {
     const newestMs = series.timestamps.at(-1);
+    // A series that is stale has ended, whatever was skipped afterwards.
     if (newestMs === undefined || isStaleAt(series, series.timestamps.length - 1)) return;
     const [job, instance] = [series.labels.get('job'), series.labels.get('instance')];
     const lacks = (one: SkippedTargets): boolean =>
       one.jobs?.includes(job) !== false && newestMs >= one.fromMs && newestMs < one.completeMs;
     if (!byInstance.get(instance)?.some(lacks) && !byInstance.get(undefined)?.some(lacks)) return;
-    const labels =
-      missing.size < skippedSeriesMax
-        ? series.labels
-        : targetOf(job, missing.size < 2 * skippedSeriesMax ? instance : '');
+    const countsAlone = missing.size < skippedSeriesMax;
+    const countsByInstance = missing.size < 2 * skippedSeriesMax;
+    const labels = countsAlone ? series.labels : targetOf(job, countsByInstance ? instance : '');
     missing.set(labels.key(), labels);
   });
   return [...missing.values()];

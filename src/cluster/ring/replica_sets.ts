@@ -55,6 +55,8 @@ const comparisonsMax = 512;
 const consideredMax = 1_000_000;
 /** A donor with many shards gives up to this share of them in one step. */
 const stepShare = 1 / 16;
+/** The receiver must stay below the donor's former fullness by this share of what the donor frees, or the two only swap roles. */
+const receiverMargin = 1 / 4;
 
 /** Hosts and shards are visited in a fixed order, so that equal inputs give equal replica sets. */
 export class ReplicaSets {
@@ -281,7 +283,10 @@ export class ReplicaSets {
       if (!isMovable(shard, from) || !this.#improves(shard, from, to)) continue;
       if (Math.floor(this.#costs.of(shard, to, from)) > costMax) continue;
       this.#layout.move(shard, from, to);
-      if (moves.push({ shard, from, to }) + 1 > from.shards.size * stepShare) break;
+      moves.push({ shard, from, to });
+      // Further shards wait for the next search, which may find a better donor or receiver.
+      const mayMoveAnother = moves.length + 1 <= from.shards.size * stepShare;
+      if (!mayMoveAnother) break;
     }
     return moves;
   }
@@ -323,9 +328,8 @@ export class ReplicaSets {
     const before = layout.fullness(from);
     if (!layout.keepsHistory(shard, to)) return false;
     const freed = before - layout.fullnessWith(from, shard, -1);
-    return (
-      freed > 0 && layout.fullnessWith(to, shard, 1) < before - freed / 4 && this.#mayTake(shard, from, to)
-    );
+    const areBothEmptier = freed > 0 && layout.fullnessWith(to, shard, 1) < before - freed * receiverMargin;
+    return areBothEmptier && this.#mayTake(shard, from, to);
   }
 }
 

@@ -89,6 +89,7 @@ test('while shards reach new nodes one at a time, few change owners at once, and
       arrived = table.shards.findIndex(({ replicas, inSync }) => replicas.some((id) => !inSync.includes(id)));
     }
     const ownedByNewNodes = (32 * (count - 3)) / count;
+    // A tenth of the shards. If owners did not wait for the transfers, half would change in the first table.
     assert.ok(Math.max(...changes) <= 3, changes.join());
     // Each may take the place of a second change, where an owner has given its replica away.
     assert.ok(changes.reduce((a, b) => a + b) <= 2 * ownedByNewNodes, changes.join());

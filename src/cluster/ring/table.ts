@@ -254,6 +254,7 @@ class ShardChange implements ShardNeed {
       (id) => this.#ring.knows(id) && !inSync.includes(id),
     );
     const before = entry.replicas.filter((id) => replicas.includes(id));
+    // An owner that gives its replica away must not be listed again, or the replica would never leave.
     const listedOwner = keepsOwner && !replicas.includes(owner) ? [] : [owner];
     const next = {
       owner,

@@ -109,7 +109,8 @@ export class ScrapeAdmission {
         const grownBytes = growth.bytes * 0.5 ** ((atMs - growth.atMs) / growthHalfLifeMs);
         // The more a job has grown lately, the sooner it is stopped.
         const roomBytes = Math.max(roomFor('growth', this.#use), roomFor('series', this.#use) - grownBytes);
-        if (grownBytes + bytes > growthBytesMin && bytes + promisedBytes > roomBytes) return false;
+        const isSmallJob = grownBytes + bytes <= growthBytesMin;
+        if (!isSmallJob && bytes + promisedBytes > roomBytes) return false;
         growth = { bytes: grownBytes + bytes, atMs };
         return true;
       },

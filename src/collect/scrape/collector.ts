@@ -202,6 +202,7 @@ export class ScrapeCollector implements ExpositionSink {
   #hasRoomFor(labels: Labels | undefined, bytes: number): boolean {
     const memory = this.#memory;
     this.#mayGrow &&= memory?.mayGrow(bytes) !== false;
+    // A stored series goes on even without room to grow, since refusing it would leave a hole in its data.
     if (this.#mayGrow || (labels !== undefined && memory?.isStored(labels) === true)) {
       this.growth.bytes += bytes;
       if (!this.#mayGrow) this.isOverdrawn ||= memory?.mayResume(this.growth.bytes) === false;

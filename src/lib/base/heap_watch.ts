@@ -71,7 +71,8 @@ function idleShrinker({ clock, cpuMs, youngBytes, usedBytes, shrink }: HeapWatch
   let idleSinceMs = last.atMs;
   return () => {
     const now = { atMs: clock.monotonicMs(), cpuMs: cpuMs() };
-    if (now.cpuMs - last.cpuMs >= idle.cpuShare * (now.atMs - last.atMs)) idleSinceMs = now.atMs;
+    const hasWorked = now.cpuMs - last.cpuMs >= idle.cpuShare * (now.atMs - last.atMs);
+    if (hasWorked) idleSinceMs = now.atMs;
     last = now;
     if (now.atMs - idleSinceMs < idle.periodMs) return;
     idleSinceMs = now.atMs;

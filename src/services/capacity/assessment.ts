@@ -60,7 +60,7 @@ export function* assess(scenario: Scenario): Steps<Assessment> {
   const copies = Math.min(facts.copies, ids.length);
   const series = Math.round(sumOf([...facts.table.shards.keys()], (shard) => sizes.shard(shard).series));
   const laterBytes = laterBytesOf(scenario, series);
-  const supplies = suppliesOf(scenario, series, laterBytes ?? 0);
+  const supplies = suppliesOf(scenario, series, laterBytes);
   const nodeLoss = yield* worstLoss(scenario, new Map(ids.map((id) => [id, [id]])));
   const needs = supplies.map((supply) => ({
     resource: supply.resource,
@@ -159,18 +159,20 @@ function laterBytesOf({ reports, facts, sizes }: Scenario, series: number): numb
       if (laterBytes !== undefined && bytes > 0)
         known.set(shard, Math.max(laterBytes, known.get(shard) ?? 0));
   const coverage = series === 0 ? 1 : sumOf([...known.keys()], (shard) => sizes.shard(shard).series) / series;
-  return known.size === 0 || coverage < forecastCoverage
-    ? undefined
-    : sumOf([...known.values()], Number) / coverage;
+  const hasTooLittleHistory = known.size === 0 || coverage < forecastCoverage;
+  return hasTooLittleHistory ? undefined : sumOf([...known.values()], Number) / coverage;
 }
 
-function suppliesOf(scenario: Scenario, series: number, laterBytes: number): Supply[] {
+function suppliesOf(scenario: Scenario, series: number, laterBytes = 0): Supply[] {
   const { ids, facts, sizes, reports } = scenario;
   const total = (resource: Resource): number =>
     sumOf([...facts.table.shards.keys()], (shard) => sizes.shard(shard)[resource]);
   const ofNodes = (resource: Resource): number[] =>
     ids.map((id) => fillMax * sizes.node(id).capacity[resource]).sort((a, b) => a - b);
+  // Data that is forecast to shrink needs its present room until then, but a further series costs what the forecast says.
   const disk = Math.max(total('disk'), laterBytes);
+  const hasForecast = laterBytes > 0;
+  const lastingBytes = hasForecast ? laterBytes : disk;
   const cores = reports.map((report) => limitsOf(report, reports).cores).sort((a, b) => a - b);
   const usedCores = sumOf(reports, ({ cpu }) => cpu.used);
   const cpu = usedCores / Math.min(facts.copies, ids.length);
@@ -185,7 +187,7 @@ function suppliesOf(scenario: Scenario, series: number, laterBytes: number): Sup
     {
       resource: 'disk',
       demand: disk,
-      perSeries: series && (laterBytes || disk) / series,
+      perSeries: series > 0 ? lastingBytes / series : 0,
       ofNodes: ofNodes('disk'),
     },
     {
@@ -210,6 +212,7 @@ function nodesFor({ demand, ofNodes }: Supply, copies: number): number {
     nodes <= ofNodes.length;
     nodes++
   ) {
+    // With no more nodes than replicas, a lost replica has nowhere to go, so no room is kept for it.
     const left = nodes > copies ? nodes - 1 : nodes;
     if (roomIn(ofNodes.slice(0, left), Math.min(copies, left)) >= demand) return nodes;
   }

@@ -63,6 +63,7 @@ test('stored series go on with fewer replicas, and no node passes its limit', op
   await untilAllScraped(a);
   const before = [a, b].map(usedShare);
   context.diagnostic(`before ${before.map((share) => share.toFixed(2))}`);
+  // A node takes no new replica from 80% on, and needs far more than another 5% for those of the lost node.
   assert.ok(Math.max(...before) > 0.75, 'the nodes are too full for a rebuild');
 
   await c.kill();

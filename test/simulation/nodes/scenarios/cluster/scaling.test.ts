@@ -132,12 +132,14 @@ test('a lone sender does not wait, and a hung owner holds up only the requests t
       assert.equal((await write(cluster.node('node-1'), series, startMs)).status, 204);
       return nowMs(cluster) - startMs;
     };
-    for (let i = 0; i < 20; i++) assert.ok((await timed(all)) < 50);
+    // A few simulated round trips, and far below the second or more that a write waits for a hung replica.
+    const promptMs = 50;
+    for (let i = 0; i < 20; i++) assert.ok((await timed(all)) < promptMs);
     cluster.node('node-4').pause();
     const needsIt = timed(seriesOf(range(50), { __name__: 'held' }));
     const waits = [];
     for (let i = 0; i < 10; i++) waits.push(await timed(elsewhere));
-    assert.ok(Math.max(...waits) < 50, `${waits}`);
+    assert.ok(Math.max(...waits) < promptMs, `${waits}`);
     assert.ok((await needsIt) > 1_000);
     assert.equal(await queried(cluster, 'count(held)'), 50);
     assert.equal(await cluster.node('node-1').counted('torchring_remote_write_failed_forwards_total'), 1);
