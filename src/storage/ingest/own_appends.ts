@@ -5,6 +5,7 @@ import {
   assertFence,
   type ClusterView,
   type HostedShards,
+  mayBeOvertaken,
   type Write,
   writeKinds,
 } from '../shards/index.ts';
@@ -67,8 +68,8 @@ export class OwnAppends {
     if (write.kind === 'rule' && !write.isRepeated && this.#view.hasOthers)
       return this.#ruleRounds.add(write.fence.shard, attempt, write.batch.refs.length);
     if (!writeKinds[write.kind].isAcknowledged) return this.#appendAlone(attempt);
-    // Deltas and the samples of redundant senders share a round's messages and commits, but each batch needs its own record.
-    const sharesRecord = write.kind === 'client' && !hasDeltas(write.batch);
+    // Writes that are judged by other rules share a round's messages and commits, but each needs its own record.
+    const sharesRecord = write.kind === 'client' && !hasDeltas(write.batch) && !mayBeOvertaken(write);
     const outcome = await this.#rounds.add(
       sharesRecord ? write.fence.shard : attempt,
       attempt,

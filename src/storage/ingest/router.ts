@@ -305,7 +305,7 @@ export class Router {
   ): Promise<PartOutcome> {
     const { forwarded } = clientOf(origin);
     let followUntilMs: number | undefined;
-    for (;;) {
+    for (let attempt = 0; ; attempt++) {
       let reason: string;
       forwarded?.signal?.throwIfAborted();
       try {
@@ -320,7 +320,7 @@ export class Router {
           kind: origin.kind,
           fence,
           batch,
-          isRepeated: attempts.mayBeStored,
+          isRepeated: attempts.mayBeStored || this.#hasLostItsPlace(shard, origin, attempt),
           epoch,
           encoded: undefined,
         };
@@ -342,6 +342,14 @@ export class Router {
       await this.#view.changed(retryPauseMs);
       if (this.#isMisplaced(shard, batch, origin)) throw new CodedError(actorErrorCodes.unavailable, reason);
     }
+  }
+
+  /** Whether a later write of a client may reach the shard before this attempt does. */
+  #hasLostItsPlace(shard: number, origin: WriteOrigin, attempt: number): boolean {
+    if (origin.kind !== 'client') return false;
+    // The entry may already send later writes to the owner directly.
+    const isDetour = origin.forwarded !== undefined && !this.isOwn(shard);
+    return attempt > 0 || isDetour || origin.mayBeOvertaken?.() === true;
   }
 
   /** Neither a mailbox nor an open stream loses anything, so repeating a slow append would only add to the load that delays it. */

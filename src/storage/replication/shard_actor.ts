@@ -25,6 +25,7 @@ import {
   assertOwner,
   type ClusterView,
   dropsDeleted,
+  mayBeOvertaken,
   missedDeletionError,
   notOwnerError,
   tableValidMs,
@@ -286,6 +287,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       isLate: kind !== 'merge',
       // A client resends a request whose response it did not get.
       isRepeated: write.isRepeated || isAcknowledged,
+      mayBeOvertaken: mayBeOvertaken(write),
       isRuleResult: kind === 'rule',
       encoded: writes.length === 1 ? write.encoded : undefined,
       earlierTotals: options?.earlierTotals,

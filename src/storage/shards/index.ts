@@ -88,6 +88,7 @@ export {
   assertOwner,
   dropsDeleted,
   fenceOf,
+  mayBeOvertaken,
   needsExactPlacement,
   type Write,
   type WriteFence,

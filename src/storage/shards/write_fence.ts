@@ -21,7 +21,7 @@ export interface Write {
   readonly kind: WriteKind;
   readonly fence: WriteFence;
   readonly batch: WriteBatch;
-  /** An earlier attempt may have stored some of the samples. */
+  /** An earlier attempt may have stored some of the samples, or a client's write has lost its place in the order. */
   readonly isRepeated: boolean;
   /** The samples' own epoch, if they are merged. */
   readonly epoch?: number | undefined;
@@ -40,6 +40,9 @@ export function fenceOf(
 /** Totals of deltas and the choice between senders need all samples of a series in one shard. */
 export const needsExactPlacement = (kind: WriteKind, batch: WriteBatch): boolean =>
   writeKinds[kind].hasSenders === true || hasDeltas(batch);
+
+/** The choice between redundant senders judges their out-of-order samples itself. */
+export const mayBeOvertaken = ({ kind, isRepeated }: Write): boolean => kind === 'client' && isRepeated;
 
 export function dropsDeleted({ kind, isRepeated }: Write): boolean {
   const { ifDeleted } = writeKinds[kind];

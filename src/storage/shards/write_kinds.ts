@@ -10,6 +10,8 @@ export interface ClientOrigin {
   };
   /** Called once no later write can overtake the first attempt of any sample. */
   readonly onStarted?: () => void;
+  /** Whether a later write of the sender may have started by now. */
+  readonly mayBeOvertaken?: () => boolean;
   /** Set if another worker has made an attempt: none starts after this, on the monotonic clock. */
   readonly untilMs?: number;
 }

@@ -35,6 +35,13 @@ export const testedMutations: readonly Mutation[] = [
     'true',
     'keep their order',
   ]),
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/ingestion/write_order.test.ts', [
+    'a repeated write is refused behind later ones',
+    'storage/shards/write_fence',
+    "kind === 'client' && isRepeated",
+    'false',
+    'an owner is killed',
+  ]),
   ...noticedBy('regression', 'src/storage/replication/repair/scrubber.test.ts', [
     'a refill misses shards that move',
     'storage/replication/repair/scrubber',

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../../lib/base/index.ts';
 
 /**
  * How long a part keeps its place, however it spends that time, so that the waits behind a slow shard do not add up. The entry of
- * a part that has not arrived may have stopped.
+ * a part that has not arrived may have stopped. A part that loses its place is stored behind those that overtake it.
  */
 const holdMaxMs = 2_000;
 /** Beyond this, idle queues are forgotten. */
@@ -24,6 +24,10 @@ export interface PartNumber {
 export interface Turn {
   /** Undefined once no earlier part waits, or the turn has ended. */
   readonly ready: Promise<void> | undefined;
+  /** Whether a later part has started. */
+  readonly isOvertaken: boolean;
+  /** Call it when the part is handed to its shards. */
+  start(): void;
   /** Lets the next part start. Further calls do nothing. */
   end(): void;
   /** Ends the turn `holdMaxMs` after the first call. A part that starts at once needs no timer. */
@@ -33,6 +37,7 @@ export interface Turn {
 class Queue {
   /** By number. */
   readonly turns: QueuedTurn[] = [];
+  lastStarted = 0;
   lastEnded = 0;
 }
 
@@ -58,6 +63,14 @@ class QueuedTurn implements Turn {
     return this.#first.promise;
   }
 
+  get isOvertaken(): boolean {
+    return this.#queue.lastStarted > this.number;
+  }
+
+  start(): void {
+    this.#queue.lastStarted = Math.max(this.#queue.lastStarted, this.number);
+  }
+
   hold(): void {
     if (!this.#isEnded) this.#expiry ??= this.#clock.after(holdMaxMs, () => this.end());
   }
@@ -78,6 +91,8 @@ class QueuedTurn implements Turn {
 export class PartOrder {
   readonly #clock: Clock;
   readonly #queues = new Map<string, Queue>();
+  /** Numbers the parts that come without one. */
+  #lastOwn = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -86,7 +101,7 @@ export class PartOrder {
   /** The turn of a part that has arrived. One without a number goes behind the others that have none. */
   enter(senderKey: string, number?: PartNumber): Turn {
     const queue = this.#queueOf(`${number?.entry} ${senderKey}`);
-    if (number === undefined) return new QueuedTurn(0, queue, this.#clock);
+    if (number === undefined) return new QueuedTurn(++this.#lastOwn, queue, this.#clock);
     const { own, previous } = number;
     const turnOf = (wanted: number): QueuedTurn | undefined =>
       queue.turns.find((turn) => turn.number === wanted);

@@ -29,8 +29,10 @@ const partOf = (timeMs: number, name = 'm') =>
 function owner(storing: Promise<void> = Promise.resolve(), { isLong = false } = {}) {
   const clock = new VirtualClock();
   const stored: (number | undefined)[] = [];
+  const origins = new Map<number | undefined, ClientOrigin>();
   const ingest: Router['ingest'] = async ({ timestamps }, origin) => {
     stored.push(timestamps[0]);
+    origins.set(timestamps[0], origin as ClientOrigin);
     if (!isLong) (origin as ClientOrigin).onStarted?.();
     await storing;
     return emptyOutcome();
@@ -58,6 +60,8 @@ function owner(storing: Promise<void> = Promise.resolve(), { isLong = false } = 
   return {
     clock,
     stored,
+    /** The parts whose next append would be stored behind newer samples. */
+    overtaken: () => stored.filter((timeMs) => origins.get(timeMs)?.mayBeOvertaken?.()),
     serve,
     send,
     printed: (part: Uint8Array) => withFingerprints(part, fingerprinter).slice(),
@@ -87,17 +91,33 @@ test('a part waits for the one that it has overtaken, for 2 s at most', async ()
   assert.deepEqual([stored, clock.pending], [[1, 2, 3, 5], 0]);
 });
 
+test('a part that arrives after a later one has stopped waiting for it is stored as overtaken', async () => {
+  const { send, stored, overtaken, clock } = owner();
+  const second = send(2, { previous: 1 });
+  clock.advance(2_000);
+  await second;
+  assert.deepEqual(overtaken(), []);
+  await send(1);
+  assert.deepEqual([stored, overtaken()], [[2, 1], [1]]);
+});
+
 test('long parts that wait for a slow shard hold up a later part for 2 s in all', async () => {
   const storing = Promise.withResolvers<void>();
-  const { send, stored, clock } = owner(storing.promise, { isLong: true });
+  const { send, stored, overtaken, clock } = owner(storing.promise, { isLong: true });
   const responses = [send(1), send(2), send(3)];
   clock.advance(1_000);
   responses.push(send(4));
   await turn();
-  assert.deepEqual(stored, [1]);
+  assert.deepEqual([stored, overtaken()], [[1], []]);
   clock.advance(1_000);
   await turn();
-  assert.deepEqual(stored, [1, 2, 3, 4]);
+  assert.deepEqual(
+    [stored, overtaken()],
+    [
+      [1, 2, 3, 4],
+      [1, 2, 3],
+    ],
+  );
   storing.resolve();
   await Promise.all(responses);
   assert.equal(clock.pending, 0);

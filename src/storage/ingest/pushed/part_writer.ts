@@ -70,6 +70,8 @@ export class PartWriter {
 
   /** For the part of a request that has entered here. The bytes are uncompressed, and no longer needed once this returns. */
   async write(sender: Sender, bytes: Uint8Array): Promise<WriteTally> {
+    const { view } = this.#deps;
+    const { table } = view;
     const turn = this.#order.enter(sender.key);
     const { ready } = turn;
     const kept = ready === undefined ? bytes : new Uint8Array(bytes);
@@ -77,14 +79,16 @@ export class PartWriter {
     return this.#storeInTurn(
       sender,
       () => this.decoders.decode(sender, kept),
-      {},
+      // Under a newer table, later requests may send these series to other workers.
+      { mayBeOvertaken: () => view.table !== table },
       turn,
     ) as Promise<WriteTally>;
   }
 
   /** For a part that its worker may not have stored. The router follows each of its shards until `untilMs`. */
   async repeat(sender: Sender, read: () => Uint8Array, untilMs: number): Promise<WriteTally> {
-    const tally = await this.#store(sender, this.decoders.decodeUncached(sender, read()), { untilMs });
+    const origin = { untilMs, mayBeOvertaken: () => true };
+    const tally = await this.#store(sender, this.decoders.decodeUncached(sender, read()), origin);
     // Exemplars that the first attempt has stored would now look out of order.
     return {
       ...tally,
@@ -146,7 +150,12 @@ export class PartWriter {
       turn.hold();
       return decoding;
     }
-    const tally = this.#store(sender, decoding, { ...origin, onStarted: () => turn.end() });
+    turn.start();
+    const tally = this.#store(sender, decoding, {
+      ...origin,
+      onStarted: () => turn.end(),
+      mayBeOvertaken: () => turn.isOvertaken || origin.mayBeOvertaken?.() === true,
+    });
     // Only a long batch has not started by now.
     turn.hold();
     return tally.finally(() => turn.end());

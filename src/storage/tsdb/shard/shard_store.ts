@@ -50,6 +50,8 @@ export interface AppendOptions {
    * its series has.
    */
   readonly isRepeated?: boolean;
+  /** The cluster has delayed this write, so newer samples of its series may be those of later writes. They do not put it out of order. */
+  readonly mayBeOvertaken?: boolean;
   /** Stored totals that the head may lack, keyed by the batch index of each series with deltas. */
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
   /**

@@ -81,6 +81,7 @@ export class ShardTime {
       outOfOrderWindowMs: Math.max(rules.outOfOrderWindowMs, isAhead ? lagMaxMs : 0),
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
+      mayBeOvertaken: options.mayBeOvertaken === true,
       mayBeLiveElsewhere: options.mayBeLiveElsewhere,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,

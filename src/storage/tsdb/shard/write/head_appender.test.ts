@@ -119,3 +119,24 @@ test('a zero at a start time is stored only in order, and is never a refusal', a
       assert.deepEqual(await contentOf(shard), await contentOf(model.shard));
   }
 });
+
+test('an overtaken write is stored behind newer samples, but neither twice nor over another value', async () => {
+  const labels = Labels.fromRecord({ __name__: 'c' });
+  const batchOf = (...samples: [timeMs: number, value: number][]) => {
+    const builder = new WriteBatchBuilder();
+    for (const [timeMs, value] of samples) builder.add(labels, timeMs, value);
+    return builder.finish();
+  };
+  await using owner = await open();
+  await owner.shard.append(batchOf([10, 1], [20, 2], [50, 5]), options);
+  const late = batchOf([10, 1], [20, 7], [30, 0], [40, 4]);
+  const counted = async (mayBeOvertaken: boolean) => {
+    const outcome = await owner.shard.append(withStartZeros(late, [2]), { ...options, mayBeOvertaken });
+    return [outcome.appended, outcome.duplicates, outcome.outOfOrder];
+  };
+  assert.deepEqual(await counted(false), [0, 2, 2]);
+  assert.deepEqual(await counted(true), [1, 2, 1]);
+  await using model = await open();
+  await model.shard.append(batchOf([10, 1], [20, 2], [40, 4], [50, 5]), options);
+  assert.deepEqual(await contentOf(owner.shard), await contentOf(model.shard));
+});

@@ -47,6 +47,8 @@ export interface AdmitRules extends TimeRules {
   readonly checksNewSeries: boolean;
   /** See AppendOptions. */
   readonly isRepeated: boolean;
+  /** See AppendOptions. */
+  readonly mayBeOvertaken: boolean;
 }
 
 /** What the shard knows beside its head. */
@@ -149,6 +151,7 @@ export class HeadAppender {
     const refs = this.#seriesRefs(batch);
     const outcome = emptyOutcome();
     const bounds = this.#boundsOf(place.shard, batch, rules);
+    const admitOvertaken = rules.mayBeOvertaken ? this.#overtakenIn(place, batch, refs, rules) : undefined;
     const count = batch.refs.length;
     const isPlain = batch.histograms === undefined && batch.startTimes === undefined;
     let verdicts: Uint8Array | undefined;
@@ -167,13 +170,13 @@ export class HeadAppender {
         rules.checksNewSeries && isStartZero(batch.timestamps[i] as number, batch.startTimes?.[i])
           ? this.#admitStartZero(place, batch, refs, i, rules, bounds)
           : this.#admitSample(place, batch, refs, i, rules, bounds);
-      if (verdict === SampleVerdict.ok) {
+      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, refs, i))
+        verdict = SampleVerdict.duplicate;
+      if (verdict === SampleVerdict.ok || (isBehind(verdict) && admitOvertaken?.(i) === true)) {
         this.#keep(place, batch, refs, i);
         outcome.appended++;
         continue;
       }
-      if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, refs, i))
-        verdict = SampleVerdict.duplicate;
       verdicts ??= new Uint8Array(count);
       verdicts[i] = verdict;
       countVerdict(outcome, verdict);
@@ -186,6 +189,18 @@ export class HeadAppender {
     if (batch.metadata !== undefined)
       this.#takenMetadata = this.#takenMetadata.concat(takeMetadata(place, batch, this.#quotas));
     return outcome;
+  }
+
+  /** Returns a function that stores a sample behind the newer ones of its series, unless it is too old for any series of the shard. */
+  #overtakenIn(
+    place: AdmitPlace,
+    batch: WriteBatch,
+    refs: Int32Array,
+    rules: AdmitRules,
+  ): (i: number) => boolean {
+    const anyOrder = { ...rules, outOfOrderWindowMs: lagMaxMs };
+    const bounds = this.#boundsOf(place.shard, batch, anyOrder);
+    return (i) => this.#admitSample(place, batch, refs, i, anyOrder, bounds) === SampleVerdict.ok;
   }
 
   #beginRecord(count: number): void {
@@ -531,6 +546,9 @@ function takeMetadata({ metadata }: AdmitPlace, batch: WriteBatch, quotas?: Seri
   return changed;
 }
 
+const isBehind = (verdict: SampleVerdict): boolean =>
+  verdict === SampleVerdict.outOfOrder || verdict === SampleVerdict.tooOld;
+
 function isRefusal(verdict: SampleVerdict, rules: AdmitRules): boolean {
   if (verdict === SampleVerdict.duplicate) return false;
   return !(rules.merge && verdict === SampleVerdict.conflict);
@@ -569,6 +587,7 @@ export function oldestOf(timestamps: ArrayLike<number>): number {
 /** A refused delta does not count: its value is not comparable with the stored total. */
 function mayBeStored(verdict: SampleVerdict, batch: WriteBatch, i: number): boolean {
   return (
+    verdict !== SampleVerdict.ok &&
     verdict !== SampleVerdict.duplicate &&
     verdict !== SampleVerdict.limited &&
     batch.startTimes?.[i] !== deltaStartTime
