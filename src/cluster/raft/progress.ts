@@ -6,6 +6,8 @@ export interface Progress {
   nextIndex: number;
   /** The last index of what was sent last: an answer that falls short of it answers something older. */
   sentIndex: number;
+  /** The commit index in the last append. */
+  sentCommitIndex: number;
   /** An append is under way: nothing more is sent until it is answered or a heartbeat is due. */
   paused: boolean;
   /** Ticks since a snapshot was sent and not answered; undefined when none is under way. */
@@ -21,6 +23,7 @@ export function freshProgress(lastIndex: number): Progress {
     matchIndex: 0,
     nextIndex: lastIndex + 1,
     sentIndex: lastIndex,
+    sentCommitIndex: 0,
     paused: false,
     snapshotTicks: undefined,
     active: true,

@@ -202,6 +202,17 @@ test('3.6.2 figure 3.7: an entry of an older term is not committed by counting',
   assert.equal(node.commitIndex, 3);
 });
 
+test('a follower that responds after the quorum learns of the commit at once, and only once', () => {
+  const node = core('a');
+  elect(node);
+  const response = { kind: 'appendResponse', rejected: false, matchIndex: 1 } as const;
+  const bodiesAfter = (from: string) =>
+    sent(receive(node, from, 1, response)).map(({ to, body }) => [to, body]);
+  assert.deepEqual(bodiesAfter('b'), [['b', append(1, 1, [], 1)]]);
+  assert.deepEqual(bodiesAfter('c'), [['c', append(1, 1, [], 1)]]);
+  assert.deepEqual([...bodiesAfter('b'), ...bodiesAfter('c')], []);
+});
+
 test('6.2 a leader that hears from no quorum steps down', () => {
   const node = core('a');
   elect(node);

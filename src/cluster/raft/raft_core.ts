@@ -535,6 +535,7 @@ export class RaftCore {
     progress.sentIndex = previousIndex + entries.length;
     const previousTerm = this.#log.termAt(previousIndex) ?? 0;
     const { commitIndex } = this;
+    progress.sentCommitIndex = commitIndex;
     this.#send(peer, { kind: 'append', previousIndex, previousTerm, commitIndex, entries });
   }
 
@@ -575,7 +576,10 @@ export class RaftCore {
     // The commit of its own removal ends a leadership.
     if (this.#role !== 'leader') return;
     this.#pursueTransfer();
-    if (!progress.paused && progress.nextIndex <= this.#log.lastIndex) this.#sendAppend(peer);
+    const lacksEntries = progress.nextIndex <= this.#log.lastIndex;
+    // A peer that responds after the quorum was paused at the commit, and its own proposals wait until it applies that.
+    const lacksCommit = progress.sentCommitIndex < this.#commitIndex;
+    if (!progress.paused && (lacksEntries || lacksCommit)) this.#sendAppend(peer);
   }
 
   /** Section 3.6.2: only an entry of the current term is committed by counting. */

@@ -180,7 +180,12 @@ test('when nodes join under writes, no part fails and the old nodes keep their c
     const [entry, old] = [cluster.node('node-1'), cluster.node('node-2')];
     const owned = () => cluster.table.shards.filter(({ owner }) => owner === old.id).length;
     const series = seriesOf(range(40));
+    const ownedSeries = () =>
+      series.filter(
+        (one) => cluster.table.shards[placementShard(Labels.fromRecord(one), shards)]?.owner === old.id,
+      ).length;
     await write(entry, series, nowMs(cluster));
+    const seriesBefore = ownedSeries();
     const [before, cachedBytes] = [owned(), await old.counted('torchring_series_cache_bytes')];
     const added = Promise.all([cluster.add('node').start(), cluster.add('node').start()]);
     let requests = 1;
@@ -190,7 +195,9 @@ test('when nodes join under writes, no part fails and the old nodes keep their c
     }
     await added;
     assert.ok(owned() <= before / 2);
-    assert.ok((await old.counted('torchring_series_cache_bytes')) >= cachedBytes);
+    // The remembered request no longer has the series that moved, at 28 bytes each. A cache that began anew would lose more.
+    const moved = seriesBefore - ownedSeries();
+    assert.ok((await old.counted('torchring_series_cache_bytes')) >= cachedBytes - 28 * moved);
     assert.equal(await queried(cluster, 'sum(count_over_time(m[5m]))'), requests * series.length);
     assert.equal(await entry.counted('torchring_remote_write_failed_forwards_total'), 0);
   }));
