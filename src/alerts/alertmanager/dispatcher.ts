@@ -120,6 +120,8 @@ export class Dispatcher {
   #lastGcMs = 0;
   /** When resolved alerts last had to give way before their retention had passed. */
   #crowdedGcMs = Number.NEGATIVE_INFINITY;
+  /** The alerts that other leaders have announced as firing. Those that were not replicated are unknown here. */
+  readonly #announcedBefore = new Set<string>();
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -140,6 +142,8 @@ export class Dispatcher {
     const announced = new Set(
       [...entries, ...intents].flatMap(({ groupKey, firing }) => firing.map((each) => each + groupKey)),
     );
+    for (const { firing } of [...entries, ...intents])
+      for (const each of firing) this.#announcedBefore.add(each);
     for (const alert of alerts) {
       this.#muting.inhibitor.put(this.#alerts.put(alert, nowMs));
       for (const route of this.#root.match(alert.labels)) {
@@ -247,9 +251,8 @@ export class Dispatcher {
 
   /** Senders repeat a resolved alert, which would take its room back and be announced again. */
   #hasGivenWay(report: StoredAlert, nowMs: number): boolean {
-    const mayBeRepeat =
-      Math.abs(nowMs - this.#crowdedGcMs) < resolvedRetentionMs && isResolved(report, nowMs);
-    return mayBeRepeat && this.#alerts.get(report.fingerprint) === undefined;
+    if (this.#alerts.get(report.fingerprint) || this.#announcedBefore.has(report.fingerprint)) return false;
+    return isResolved(report, nowMs) && Math.abs(nowMs - this.#crowdedGcMs) < resolvedRetentionMs;
   }
 
   #accept(report: StoredAlert, nowMs: number, effects: DispatcherEffect[]): StoredAlert {
@@ -365,6 +368,7 @@ export class Dispatcher {
       if (isKept || this.#groupsWith(alert).length > 0) continue;
       this.#alerts.delete(alert);
       this.#muting.inhibitor.forget(alert);
+      this.#announcedBefore.delete(alert.fingerprint);
       removed.push(alert.fingerprint);
     }
     return [{ kind: 'saveAlerts', alerts: [], removed }];
@@ -548,6 +552,7 @@ export class Dispatcher {
     const known = this.#entry(entry);
     if (known !== undefined && known.timestampMs >= entry.timestampMs) return [];
     this.#uncommitted.keep(integrationId(entry), outcome);
+    for (const each of entry.firing) this.#announcedBefore.add(each);
     const running = this.#running.get(integrationId(entry)) ?? '';
     return this.#inFlight.get(running)?.phase === 'inherited' ? this.#conclude(running, true, nowMs) : [];
   }

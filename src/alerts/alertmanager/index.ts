@@ -39,6 +39,7 @@ export { parseMatcher } from './matcher_text.ts';
 export { compileMatchers } from './matchers.ts';
 export { type AlertmanagerMetrics, createAlertmanagerMetrics, registerStateMetrics } from './metrics.ts';
 export {
+  entryKey,
   entryRetentionMs,
   type IntegrationKey,
   type Intent,

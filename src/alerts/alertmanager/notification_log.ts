@@ -93,6 +93,7 @@ export interface LogSnapshot {
   readonly lastSweepMs: number;
 }
 
+/** Also the key under which the Raft state stores the entry, so it must not change. */
 export function entryKey(key: IntegrationKey): string {
   return JSON.stringify([key.receiver, key.integration, key.index, key.groupKey]);
 }
@@ -129,10 +130,6 @@ export class NotificationLog {
   /** Begun and not concluded, oldest first. */
   get intents(): readonly Intent[] {
     return [...this.#intents.values()];
-  }
-
-  get size(): number {
-    return this.#entries.size;
   }
 
   /** Applies a committed record. */

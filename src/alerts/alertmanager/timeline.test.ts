@@ -282,7 +282,7 @@ test('without a quorum: notify anyway, and commit the outcome when the quorum re
   assert.deepEqual(line.pass(20 * minute, keep), ['team first notification: +a']);
   line.quorum = true;
   line.pass(2 * second, keep);
-  assert.equal(line.log.size, 1);
+  assert.equal(line.log.snapshot().entries.length, 1);
   line.die();
   line.elect();
   assert.deepEqual(line.pass(20 * minute, keep), []);
@@ -302,7 +302,7 @@ test('a notification that another node sent without a quorum is committed, not r
   keep();
   line.step({ kind: 'told', outcome });
   assert.deepEqual(line.pass(20 * minute, keep), []);
-  assert.equal(line.log.size, 1);
+  assert.equal(line.log.snapshot().entries.length, 1);
   const told = line.log.snapshot().entries;
   // An old outcome.
   line.step({

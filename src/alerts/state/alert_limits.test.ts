@@ -107,3 +107,20 @@ test('a resolved alert keeps its room until its receiver has been told, and a re
   const [told = ''] = line.pass(5_000);
   assert.deepEqual([[...refused], told.match(/ -0\./g)?.length, told.includes('+small')], [['A'], 100, true]);
 });
+
+test('a crowded new leader announces the resolution of an alert that was not replicated, once', () => {
+  const { line } = timelineOf();
+  const lost = { id: 'lost', labels: { alertname: 'Lost' } };
+  line.push(lost);
+  assert.deepEqual(line.pass(10_000), ['r first notification: +lost']);
+  // The timeline replicates no alerts, like a Raft state that is full.
+  line.elect();
+  line.push(...wave(0), ...wave(1), ...wave(2).slice(0, 30));
+  line.push(...wave(0, { resolvedMs: 0 }));
+  const told = [0, 1, 2].flatMap((minute) => {
+    line.push({ ...lost, resolvedMs: minute * 60_000, startedMs: 10_000 });
+    line.push(...wave(1), ...wave(2), ...wave(3).slice(0, 30));
+    return line.pass(60_000);
+  });
+  assert.equal(told.filter((text) => text.includes('-lost')).length, 1);
+});

@@ -7,6 +7,7 @@
 import type { KeyedEntries, KeyedEntry } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import {
+  entryKey,
   entryRetentionMs,
   type IntegrationKey,
   type Intent,
@@ -26,10 +27,6 @@ interface StoredState {
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-
-function keyOf({ receiver, integration, index, groupKey }: IntegrationKey): string {
-  return JSON.stringify([receiver, integration, index, groupKey]);
-}
 
 function readState({ key, payload }: KeyedEntry): StoredState {
   const state = JSON.parse(decoder.decode(payload)) as StoredState;
@@ -73,5 +70,5 @@ function keyedEntry(
   expiresAtMs: number,
 ): KeyedEntry {
   const payload = encoder.encode(JSON.stringify({ version: formatVersion, ...state }));
-  return { key: keyOf(target), payload, expiresAtMs };
+  return { key: entryKey(target), payload, expiresAtMs };
 }
