@@ -247,7 +247,9 @@ class DayDraw {
     // With a failover, `for` outlasts two failures before it, the failover, and two failures after it.
     const forMs = this.#hasFailover ? 2 * minuteMs : this.#seconds(0, 10, 30);
     const rules = [this.#rule('flaky', 'down', { forMs }), this.#rule('flaky', 'level')];
-    this.#add({ name: 'flaky', kind: 'static', intervalMs: this.#seconds(10, 15), sources }, rules);
+    const job = { name: 'flaky', kind: 'static', intervalMs: this.#seconds(10, 15), sources } as const;
+    // Rarer evaluations can miss every success, and those that a failover skips would then decide which alerts fire by chance.
+    this.#add(job, rules, this.#hasFailover ? this.#seconds(5, 10) : undefined);
   }
 
   /** Rules are often evaluated while one of these scrapes is in flight. */
