@@ -48,7 +48,7 @@ export function handlePeerCalls({ calls, cluster, workers, moves, clock }: Clust
     },
   });
   calls.handle(takeTurnCall, (shard) => turns.take(shard));
-  calls.handle(noteTurnCall, ({ shard, bytes, isLast }) => turns.note(shard, bytes, isLast));
+  calls.handle(noteTurnCall, ({ shard, isLast }) => turns.note(shard, isLast));
   calls.handle(foundDataCall, ({ fromMs, ...found }) => cluster.shards.reportData(found, fromMs));
   calls.handle(changeInSyncCall, async ({ nodeId, isInSync, reachesOthers, shards, epochs, version }) => {
     if (reachesOthers !== undefined && !(await cluster.health.mayRemove(nodeId, reachesOthers)))

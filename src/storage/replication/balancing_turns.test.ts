@@ -5,11 +5,7 @@ import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import { BalancingTurns } from './balancing_turns.ts';
 
 /** Each shard's sender asks until it has the turn, and sends a message every second. Returns when each has started. */
-async function startsOf(
-  cpuShare: number,
-  transfers: readonly { seconds: number; ends: boolean }[],
-  messageBytes = 1 << 20,
-) {
+async function startsOf(cpuShare: number, transfers: readonly { seconds: number; ends: boolean }[]) {
   const scheduler = new DeterministicScheduler(1, 0);
   const { clock } = scheduler;
   const turns = new BalancingTurns({ clock, cpuShareOf: () => cpuShare });
@@ -20,7 +16,7 @@ async function startsOf(
       starts.push((clock.monotonicMs() - startMs) / 1000);
       for (let second = 1; second <= seconds; second++) {
         await delay(clock, 1_000);
-        turns.note(shard, messageBytes, ends && second === seconds);
+        turns.note(shard, ends && second === seconds);
       }
     })();
   await scheduler.runFor(200_000);
@@ -36,7 +32,6 @@ test('on an idle cluster, each transfer starts when the one before has ended, ho
 test('the pause after a transfer grows with the CPU use, up to 19 times its length or 30 s', async () => {
   assert.deepEqual(await startsOf(0.35, three(1)), [0, 2, 4]);
   assert.deepEqual(await startsOf(1, three(1)), [0, 20, 40]);
-  assert.deepEqual(await startsOf(1, three(1), 10_000), [0, 1, 2], 'small shards need none');
   assert.deepEqual(await startsOf(1, three(9)), [0, 39, 78]);
 });
 

@@ -16,8 +16,6 @@ const cpuShareFull = 0.7;
 const timeShareMin = 0.05;
 /** A longer transfer is mostly block files, which take little CPU. */
 const pauseMsMax = 30_000;
-/** A smaller shard costs about as much as one write, so it needs no pause. */
-const pausedBytesMin = 64 << 10;
 
 interface Deps {
   readonly clock: Clock;
@@ -37,7 +35,6 @@ type State =
       readonly name: 'receiving';
       readonly shard: number;
       readonly sinceMs: number;
-      bytes: number;
       silence: Timer;
     };
 
@@ -62,19 +59,18 @@ export class BalancingTurns {
   }
 
   /** A message of the shard's transfer has been handled. `isLast`: it has completed the transfer, or failed. */
-  note(shard: number, bytes: number, isLast: boolean): void {
+  note(shard: number, isLast: boolean): void {
     const { clock, cpuShareOf } = this.#deps;
     const state = this.#state;
     if (state.name !== 'receiving' || state.shard !== shard) return;
     state.silence.cancel();
-    state.bytes += bytes;
     if (!isLast) {
       state.silence = this.#passOnAfter(silenceMsMax);
       return;
     }
     this.#state = { name: 'pausing' };
     const transferMs = clock.monotonicMs() - state.sinceMs;
-    this.#passOnAfter(state.bytes < pausedBytesMin ? 0 : pauseAfter(transferMs, cpuShareOf(shard)));
+    this.#passOnAfter(pauseAfter(transferMs, cpuShareOf(shard)));
   }
 
   #passOnAfter(delayMs: number): Timer {
@@ -90,7 +86,6 @@ export class BalancingTurns {
       name: 'receiving',
       shard: next.shard,
       sinceMs,
-      bytes: 0,
       silence: this.#passOnAfter(silenceMsMax),
     };
     next.timeout.cancel();

@@ -1,6 +1,5 @@
 /** Passes the frames from other nodes to this worker's ShardActors, unless they come from a former owner. */
 
-import { isBalancingTo } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Logger, type Ticket } from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, type HostedShards, noteTurnCall, takeTurnCall } from '../shards/index.ts';
@@ -62,7 +61,7 @@ export class FollowedShards {
       const lane = laneOf(shard, frames);
       const followed = payload.length <= atOnceBytesMax ? this.#follow(shard, lane, frames) : undefined;
       const stored = (followed ?? this.#takeAll(shard, lane, frames)).then((status) => {
-        if (this.#inTurn.has(shard)) this.#noteTurn(shard, frames, endsTransfer(frames, status));
+        if (this.#inTurn.has(shard)) this.#noteTurn(shard, endsTransfer(frames, status));
         if (statuses.set(shard, status).size === byShard.size) resolve();
       });
       storing.push({ shard, lane, stored });
@@ -85,39 +84,29 @@ export class FollowedShards {
 
   /** Resolves with the encoded results for this worker's shards, if its stores have that number of splits. */
   probe(request: Uint8Array, splits: number): Promise<Uint8Array> {
-    return respondToProbes(request, async (probe) => {
-      const { control } = this.#deps;
-      // The owner may have been the first to get the table that says why this node receives the shard.
-      if (probe.purpose === 'follow' && !this.#isReplica(probe.shard)) await this.#view.changed(newerTableMs);
-      return control !== undefined && this.#needsTurn(probe)
-        ? this.#compareInTurn(probe, splits, control)
-        : this.#compare(probe, splits);
-    });
+    return respondToProbes(request, (probe) =>
+      probe.purpose === 'followInTurn'
+        ? this.#compareInTurn({ ...probe, purpose: 'follow' }, splits)
+        : this.#compare(probe, splits),
+    );
   }
 
-  /** An empty shard costs nothing. An owner of 0.8 asks for eight shards in one request, which would wait for them all. */
-  #needsTurn({ shard, purpose, stamps }: Probe): boolean {
-    const view = this.#view;
-    const startsTransfer = purpose === 'follow' && stamps.size > 0 && this.#hosted.isMine(shard);
-    return startsTransfer && isBalancingTo(view.table.shards[shard], view.self) && view.hasVersion('0.9');
-  }
-
-  async #compareInTurn(probe: Probe, splits: number, control: Thread): Promise<ProbeResult | undefined> {
-    if (!(await callThread(control, takeTurnCall, probe.shard))) return undefined;
+  async #compareInTurn(probe: Probe, splits: number): Promise<ProbeResult | undefined> {
+    const { control } = this.#deps;
+    if (!this.#hosted.isMine(probe.shard)) return undefined;
+    if (control !== undefined && !(await callThread(control, takeTurnCall, probe.shard))) return undefined;
     this.#inTurn.add(probe.shard);
     const result = await this.#compare(probe, splits);
     // The transfer was refused, or this replica hands off first.
-    if (result === undefined || result.isAhead) this.#noteTurn(probe.shard, [], true);
+    if (result === undefined || result.isAhead) this.#noteTurn(probe.shard, true);
     return result;
   }
 
   /** If this is lost, the turn ends after a silence. */
-  #noteTurn(shard: number, frames: readonly ReplicaFrame[], isLast: boolean): void {
-    const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0);
+  #noteTurn(shard: number, isLast: boolean): void {
     const { control } = this.#deps;
     if (isLast) this.#inTurn.delete(shard);
-    if (control !== undefined)
-      callThread(control, noteTurnCall, { shard, bytes, isLast }).catch(() => undefined);
+    if (control !== undefined) callThread(control, noteTurnCall, { shard, isLast }).catch(() => undefined);
   }
 
   async #compare(probe: Probe, splits: number): Promise<ProbeResult | undefined> {
@@ -194,12 +183,6 @@ export class FollowedShards {
     }
   }
 
-  #isReplica(shard: number): boolean {
-    return (
-      this.#isInSync(shard) || this.#view.table.shards[shard]?.replicas.includes(this.#view.self) === true
-    );
-  }
-
   #isInSync(shard: number): boolean {
     return this.#view.table.shards[shard]?.inSync.includes(this.#view.self) === true;
   }
@@ -218,7 +201,7 @@ export class FollowedShards {
     const entry = this.#view.table.shards[shard];
     if (entry === undefined) return true;
     const { self } = this.#view;
-    const isReplica = this.#isReplica(shard);
+    const isReplica = entry.inSync.includes(self) || entry.replicas.includes(self);
     return entry.epoch > epoch || entry.owner === self || !isReplica;
   }
 }

@@ -143,9 +143,13 @@ export class Moves {
         bytesDone: progress.bytes,
         bytesTotal: Math.max(progress.bytes, progress.bytesTotal),
       };
+    return { shard, to, bytesDone: 0, bytesTotal: this.#returning.has(to) ? null : this.wholeBytes(shard) };
+  }
+
+  /** About what a new replica of the shard is sent. */
+  wholeBytes(shard: number): number {
     const store = this.#hosted.store(shard);
-    const whole = store === undefined ? 0 : transferBytesOf(store);
-    return { shard, to, bytesDone: 0, bytesTotal: this.#returning.has(to) ? null : whole };
+    return store === undefined ? 0 : transferBytesOf(store);
   }
 
   #rateTo(to: string): number | null {

@@ -31,6 +31,8 @@ const spareBytesPerCatchUp = 48 << 20;
 /** While catch-ups go on, joins are collected for this long, because each sends all nodes a new table. */
 const joinPauseMs = 2_000;
 const resendPauseMsMax = 2_000;
+/** A smaller shard costs about as much as one write, and would spend its turn on round trips. */
+const turnBytesMin = 64 << 10;
 
 const nothingCopied = { resumedShards: 0, wholeShards: 0, bytes: 0 };
 
@@ -38,7 +40,7 @@ export interface PeerDeps extends BlockDeps {
   readonly view: ClusterView;
   readonly control: Thread;
   readonly peers: BlockDeps['peers'] & Pick<PeerChannel, 'reachesOtherThan'>;
-  readonly moves: Pick<Moves, 'expect' | 'awaitBudget'>;
+  readonly moves: Pick<Moves, 'expect' | 'awaitBudget' | 'wholeBytes'>;
   readonly log: Logger;
   readonly catchUps: Counter;
   /** The memory that this worker may still take. */
@@ -101,7 +103,12 @@ export class ReplicaPeer {
   async probe(probe: Probe): Promise<ProbeResult> {
     const route = { peers: this.#deps.peers, node: this.#node };
     // The node holds this one until the shard's turn, which must not delay the probes that writes wait for.
-    if (this.#isBalancing(probe)) return resultFor(probe.shard, this.#node, await sendProbes([probe], route));
+    if (probe.purpose === 'follow' && this.#needsTurn(probe))
+      return resultFor(
+        probe.shard,
+        this.#node,
+        await sendProbes([{ ...probe, purpose: 'followInTurn' }], route),
+      );
     const list: Probe[] = [];
     this.#probes ??= {
       list,
@@ -244,17 +251,19 @@ export class ReplicaPeer {
     return size < catchUpsAtOnce && size * spareBytesPerCatchUp <= (this.#deps.spareBytes?.() ?? Infinity);
   }
 
-  #isBalancing({ shard }: { readonly shard: number }): boolean {
-    return isBalancingTo(this.#deps.view.table.shards[shard], this.#node);
+  #needsTurn({ shard }: { readonly shard: number }): boolean {
+    const { view, moves } = this.#deps;
+    const isBalancing = isBalancingTo(view.table.shards[shard], this.#node);
+    return isBalancing && view.hasVersion('0.9') && moves.wholeBytes(shard) >= turnBytesMin;
   }
 
   #startCatchUps(): void {
     for (const follower of this.#catchingUp.keys()) if (follower.isClosed) this.#catchingUp.delete(follower);
     while (this.#waiting.length > 0 && this.#hasFreeSlot()) {
       // The node receives one balancing shard at a time, so a second would only wait there.
-      const mayBalance = ![...this.#catchingUp.keys()].some((follower) => this.#isBalancing(follower));
+      const mayBalance = ![...this.#catchingUp.keys()].some((follower) => this.#needsTurn(follower));
       const index = this.#waiting.findLastIndex(
-        ({ follower }) => this.#isDue(follower) && (mayBalance || !this.#isBalancing(follower)),
+        ({ follower }) => this.#isDue(follower) && (mayBalance || !this.#needsTurn(follower)),
       );
       const [next] = index < 0 ? [] : this.#waiting.splice(index, 1);
       if (next === undefined) break;

@@ -47,10 +47,7 @@ export const mayMoveCall: LocalCall<{ bytes: number; copies: number }, void> = l
 /** Returns whether this node may start to receive the shard for the sake of balance. Otherwise its owner asks again. */
 export const takeTurnCall: LocalCall<number, boolean> = localCall('takeTurn', short);
 /** A message of that transfer has been handled. */
-export const noteTurnCall: LocalCall<{ shard: number; bytes: number; isLast: boolean }, void> = localCall(
-  'noteTurn',
-  short,
-);
+export const noteTurnCall: LocalCall<{ shard: number; isLast: boolean }, void> = localCall('noteTurn', short);
 /** Returns the version of a table that no longer relies on this node's data alone, where another replica exists. */
 export const dataLostCall: LocalCall<Shards, number> = localCall('dataLost', short);
 /** The owner has sent this replica of a shard, out of `of`, everything that it lacked. */

@@ -33,8 +33,8 @@ export class KeyPlacement {
         return owner === '' ? undefined : owner;
       },
       handOff: {
-        // The previous table's owner is not enough: this node may have missed tables or just started. A former owner
-        // that has not seen the change still has data of the shard.
+        // The previous table's owner is not enough: this node may have missed tables or just started. An owner that has
+        // given its replica away is not asked, and stops when it sees the table. Until then its epoch is fenced.
         previous: (key) => {
           const { replicas = [], holders = [] } = entryOf(this.#table, this.#placedBy(key)) ?? {};
           return [...replicas, ...holders];

@@ -17,10 +17,10 @@ import {
 
 /**
  * `compare` has no side effect. `follow` comes from the owner, and makes the replica hand off whatever the
- * owner lacks. `handoff` goes to the owner, which returns a stamp that covers all its data. The index is the
- * wire value.
+ * owner lacks. `handoff` goes to the owner, which returns a stamp that covers all its data. `followInTurn` is
+ * a `follow` that the replica holds until the shard has its turn (balancing_turns.ts). The index is the wire value.
  */
-const purposes = ['compare', 'follow', 'handoff'] as const;
+const purposes = ['compare', 'follow', 'handoff', 'followInTurn'] as const;
 
 export interface Probe {
   readonly shard: number;

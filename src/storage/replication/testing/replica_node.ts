@@ -91,7 +91,7 @@ export class ReplicaNode {
       control: this.control,
       registry: this.registry,
       peers: this.peers,
-      moves: { expect: () => undefined, awaitBudget: () => Promise.resolve() },
+      moves: { expect: () => undefined, awaitBudget: () => Promise.resolve(), wholeBytes: () => 0 },
       onAhead: () => this.timesAhead++,
     });
     this.followed = new FollowedShards(this.view, hosted, { ...shared, replication: this.replication });

@@ -10,15 +10,15 @@ const shards = 12;
 const pace = { lateMs: 20, diskMs: 5, copyMs: 1_000 };
 
 /** Gives all shards the same size. The returned function tells the most that were on their way at once. */
-async function watchTransfers(cluster: VirtualCluster): Promise<() => number> {
-  await addBallast(cluster, [...Array(shards).keys()]);
+async function watchTransfers(cluster: VirtualCluster, bytes = ballastBytes): Promise<() => number> {
+  await addBallast(cluster, [...Array(shards).keys()], bytes);
   let movingMax = 0;
   const timer = repeat(cluster.world.clock, 20, () => {
     movingMax = Math.max(movingMax, cluster.world.bytes.moving);
   });
   return () => {
     timer.cancel();
-    return Math.round(movingMax / ballastBytes);
+    return Math.round(movingMax / bytes);
   };
 }
 
@@ -43,6 +43,20 @@ scenario(
     assert.equal(cluster.table.shards.filter(({ owner }) => owner === added.id).length, shards / 4);
     for (const { owner, replicas, inSync } of cluster.table.shards)
       assert.deepEqual([replicas[0], inSync.toSorted()], [owner, replicas.toSorted()]);
+  },
+  { shards, targets: 0, pace },
+);
+
+scenario(
+  'small shards need no turn',
+  async ({ cluster }) => {
+    const mostAtOnce = await watchTransfers(cluster, 20_000);
+    const added = cluster.add('node');
+    await added.start();
+    await cluster.until('it owns shards', () => cluster.table.shards.some(({ owner }) => owner === added.id));
+    await cluster.whole();
+    const most = mostAtOnce();
+    assert.ok(most > 2, `${most} at once`);
   },
   { shards, targets: 0, pace },
 );

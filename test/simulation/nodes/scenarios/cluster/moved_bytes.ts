@@ -3,17 +3,21 @@ import { Labels, placementShard, WriteBatchBuilder } from '../../../../../src/li
 import type { VirtualCluster } from '../../simulator/cluster.ts';
 
 /** The size of a label value that makes a copy of the head large, without making it slow to check. */
-export const ballastBytes = 60_000;
+export const ballastBytes = 70_000;
 /** A missed record can travel as a handoff and back again, and a sync can be interrupted. */
 const movedPerWrittenMax = 2;
 const slackBytes = 8_000;
 
 /** Gives each of these shards a large series. */
-export async function addBallast(cluster: VirtualCluster, shards: readonly number[]): Promise<void> {
+export async function addBallast(
+  cluster: VirtualCluster,
+  shards: readonly number[],
+  bytes: number = ballastBytes,
+): Promise<void> {
   const { world } = cluster;
-  const text = Buffer.from(
-    Array.from({ length: ballastBytes * 0.75 }, () => world.random.below(256)),
-  ).toString('base64');
+  const text = Buffer.from(Array.from({ length: bytes * 0.75 }, () => world.random.below(256))).toString(
+    'base64',
+  );
   const batch = new WriteBatchBuilder();
   const left = new Set(shards);
   for (let i = 0; left.size > 0; i++) {
