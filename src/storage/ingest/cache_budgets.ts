@@ -11,11 +11,14 @@ export interface WorkerMemory {
   readonly workers: number;
 }
 
-/** A cache grows to its share only while there is room for it, which a node that takes over shards may lack. */
+/**
+ * A cache grows to its share only while there is room for it. Without room the budget falls below what the cache holds, which
+ * is how a cache knows that it is full.
+ */
 export function cacheBudget(cache: keyof typeof shares, heldBytes: number, memory?: WorkerMemory): number {
   if (memory === undefined) return assumedMemoryBytes * shares[cache];
   const bytesMax = (memory.use.limitBytes * shares[cache]) / memory.workers;
-  const roomBytes = Math.max(0, roomFor('series', memory.use)) / memory.workers;
+  const roomBytes = roomFor('series', memory.use) / memory.workers;
   return Math.min(bytesMax, Math.max(bytesMax * budgetShareMin, heldBytes + roomBytes));
 }
 
