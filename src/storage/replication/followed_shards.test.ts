@@ -74,6 +74,10 @@ class World {
     this.#node.table({ epoch: 2, ...entry });
   }
 
+  runOutOfRoom(): void {
+    this.#node.hasRoom = false;
+  }
+
   /** Lets the actor work, while time stands still. */
   turn(): Promise<void> {
     return this.scheduler.runUntilIdle();
@@ -116,6 +120,23 @@ test('records are appended in their order, and acknowledged when all are stored'
   await world.turn();
   assert.deepEqual(world.appended(), ['1', '1']);
   assert.equal(await taken, 'ok');
+});
+
+test('without room, a replica refuses the records of a catch-up, but not those that writes wait for', async () => {
+  const large = batchOf([{ __name__: 'a', text: 'x'.repeat(20_000) }, beginMs, 1]);
+  const [bytes = new Uint8Array()] = await recordsOf(large);
+  for (const [inSync, status] of [
+    [['a'], 'failed'],
+    [['a', 'b'], 'ok'],
+  ] as const) {
+    const world = new World();
+    world.table({ inSync });
+    world.runOutOfRoom();
+    const taken = world.take({ kind: 'begin' }, { bytes });
+    await world.turn();
+    world.appended();
+    assert.equal(await taken, status);
+  }
 });
 
 test('an unknown stream, or one that names an undefined series, has to restart', async () => {

@@ -18,7 +18,8 @@ const storeDeadlineMs = 3_600_000;
 const newerTableMs = 1_000;
 /** The shards of a larger message are stored in their actors' turns, so that other work runs in between. */
 const atOnceBytesMax = 256 << 10;
-const smallHandoffBytes = 16 << 10;
+/** Live records, and the few samples that are handed off after a failover, are stored without asking for room. */
+const unguardedBytesMax = 16 << 10;
 
 type Shards = Pick<HostedShards, 'host' | 'isMine' | 'hasData' | 'isDividing' | 'splits'>;
 
@@ -187,13 +188,13 @@ export class FollowedShards {
     return this.#view.table.shards[shard]?.inSync.includes(this.#view.self) === true;
   }
 
-  /** 0 for live records, for the blocks of an in-sync replica, and for the few samples that are handed off after a failover. */
+  /** The bytes that need room. An in-sync replica stores whatever its owner has accepted. */
   #transferredBytes(shard: number, frames: readonly ReplicaFrame[]): number {
     const isHandoff = frames[0]?.kind === 'handOver';
     if (!isHandoff && this.#isInSync(shard)) return 0;
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0);
     const isStored = frames.some(({ kind }) => kind === 'piece' || kind === 'headPart');
-    return isStored || (isHandoff && bytes > smallHandoffBytes) ? bytes : 0;
+    return isStored || bytes > unguardedBytesMax ? bytes : 0;
   }
 
   /** Whether this node knows of a later epoch, or is not a follower in this one. */

@@ -1,7 +1,7 @@
 /** One worker's replication of shard 0 on virtual time, with the store and the peers that a test gives it. */
 
 import type { ShardEntry } from '../../../cluster/index.ts';
-import { Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
+import { Entrance, Registry, seededRandom, silentLogger } from '../../../lib/base/index.ts';
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import { type ActorRef, ActorSystem } from '../../../lib/runtime/index.ts';
 import { type DeterministicScheduler, TestInbox } from '../../../lib/runtime/testing/index.ts';
@@ -45,6 +45,8 @@ export class ReplicaNode {
   readonly registry: Registry = new Registry();
   readonly replication: Replication;
   readonly followed: FollowedShards;
+  /** Whether transfers are admitted. */
+  hasRoom = true;
   /** The errors that the actor has escalated. */
   readonly escalated: unknown[] = [];
   actor!: ActorRef<ShardMessage>;
@@ -94,7 +96,15 @@ export class ReplicaNode {
       moves: { expect: () => undefined, awaitBudget: () => Promise.resolve(), wholeBytes: () => 0 },
       onAhead: () => this.timesAhead++,
     });
-    this.followed = new FollowedShards(this.view, hosted, { ...shared, replication: this.replication });
+    this.followed = new FollowedShards(this.view, hosted, {
+      ...shared,
+      replication: this.replication,
+      guard: {
+        admits: async () => this.hasRoom,
+        reserve: async () =>
+          new Entrance({ clock: shared.clock, capacity: { size: 1 } }).enterAtOnce({ source: '', cost: 1 }),
+      },
+    });
   }
 
   /** By default node a owns the shard in epoch 1, and b is in sync. */
