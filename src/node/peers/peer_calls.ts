@@ -41,10 +41,14 @@ export function handlePeerCalls({ calls, cluster, workers, moves, clock }: Clust
   const turns = new BalancingTurns({
     clock,
     cpuShareOf: (shard) => {
+      const { replicas = [], inSync = [] } = cluster.shards.table()?.shards[shard] ?? {};
+      const givers = inSync.filter((id) => !replicas.includes(id));
+      // A node that is short of memory has series refused until it has given its replicas away, so it gets no pause.
+      if (givers.some((id) => cluster.members.get(id)?.meta.isMemoryLow)) return 0;
       // Starved nodes have nothing to spare, however little of their cores they get.
       if (cluster.health.isShortOfCpu) return 1;
       const reports = sizeReportsIn(cluster.raft.keyed('size').entries());
-      return highestCpuShare(reports, cluster.shards.table()?.shards[shard]?.inSync ?? []);
+      return highestCpuShare(reports, inSync);
     },
   });
   calls.handle(takeTurnCall, (shard) => turns.take(shard));

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { repeat } from '../../../../../src/lib/base/index.ts';
 import type { VirtualCluster } from '../../simulator/cluster.ts';
+import { starve } from '../../simulator/faults/sicknesses.ts';
 import { scenario } from './demotion_scene.ts';
 import { addBallast, ballastBytes } from './moved_bytes.ts';
 
@@ -60,6 +61,27 @@ scenario(
   },
   { shards, targets: 0, pace },
 );
+
+for (const isMemoryLow of [false, true])
+  scenario(
+    `starved nodes ${isMemoryLow ? 'that are short of memory do not pause' : 'pause'} between shards`,
+    async ({ cluster }) => {
+      await addBallast(cluster, [...Array(shards).keys()]);
+      for (const node of cluster.nodes) {
+        starve(cluster, node, [60, 80]);
+        node.cluster?.members.announce({ isMemoryLow });
+      }
+      await cluster.pause(10_000);
+      const added = cluster.add('node');
+      await added.start();
+      const replicas = () => cluster.table.shards.filter(({ inSync }) => inSync.includes(added.id)).length;
+      await cluster.until('it has a replica', () => replicas() > 0);
+      // Time for all six transfers, but not for their pauses, which are 19 times as long.
+      await cluster.pause(15_000);
+      assert.equal(replicas() === shards / 2, isMemoryLow, `${replicas()} replicas`);
+    },
+    { shards, targets: 0, pace },
+  );
 
 scenario(
   'the replicas of a lost node are restored several at a time',
