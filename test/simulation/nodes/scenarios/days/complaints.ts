@@ -1,15 +1,10 @@
 /** The warnings, problems and moves of a cluster that its day does not explain. */
+import type { ShardEntry } from '../../../../../src/cluster/index.ts';
 import { secondMs } from './day.ts';
 import type { Fleet } from './fleet.ts';
 
 /** How often an operator looks at the status and a dashboard. */
 export const watchIntervalMs: number = 15 * secondMs;
-/**
- * Owners follow the work, which copies nothing. They may change when the leader first learns the sizes of the shards,
- * which are empty before the day, and on a day with targets so large that one of them unbalances the nodes.
- */
-const firstSizesMs = 120 * secondMs;
-const largeSeriesMin = 500;
 
 const ofFailingReceiver = [
   'notifications_failing',
@@ -22,7 +17,7 @@ export class Complaints {
   readonly #fleet: Fleet;
   /** The first of each kind. */
   readonly #texts = new Map<string, string>();
-  #table: { readonly replicas: string; readonly owners: string } | undefined;
+  #firstTable: string | undefined;
 
   constructor(fleet: Fleet) {
     this.#fleet = fleet;
@@ -39,15 +34,16 @@ export class Complaints {
     this.#texts.set(kind, `at ${(nowMs / secondMs).toFixed(3)} s, ${kind}: ${details}`);
   }
 
-  noteTable(shards: readonly { readonly owner: string; readonly replicas: readonly string[] }[]): void {
-    const { day, nowMs } = this.#fleet;
-    const replicas = shards.map((shard) => shard.replicas.toSorted()).join(' ');
-    const owners = shards.map(({ owner }) => owner).join(' ');
-    if (replicas !== (this.#table?.replicas ?? replicas)) this.add('a move', `the replicas are ${replicas}`);
-    const isLarge = day.jobs.some(({ sources }) => sources.some(({ series }) => series >= largeSeriesMin));
-    if (owners !== this.#table?.owners && nowMs > firstSizesMs && !isLarge)
-      this.add('a new owner', `the owners are ${owners}`);
-    this.#table = { replicas, owners };
+  /** The epochs also show a change of owner that was undone before this look. */
+  noteTable(shards: readonly Pick<ShardEntry, 'owner' | 'epoch' | 'replicas' | 'inSync'>[]): void {
+    const table = shards
+      .map(
+        ({ owner, epoch, replicas, inSync }) =>
+          `${owner} in epoch ${epoch}, of ${replicas} (${inSync.length} in sync)`,
+      )
+      .join('; ');
+    this.#firstTable ??= table;
+    if (table !== this.#firstTable) this.add('a new shard table', table);
   }
 
   #isExplained(kind: string): boolean {

@@ -90,6 +90,7 @@ export class SimulatedDay {
   /** Looks at the status and a dashboard now and then, as an operator does. */
   async #watch(): Promise<void> {
     const { cluster, fleet } = this;
+    this.#complaints.noteTable(cluster.table.shards);
     for (let timeMs = watchIntervalMs; timeMs <= this.#day.durationMs; timeMs += watchIntervalMs) {
       await fleet.waitUntil(timeMs);
       this.#complaints.noteTable(cluster.table.shards);
