@@ -13,8 +13,11 @@ export interface OwnerChoice {
   readonly candidates: readonly string[];
 }
 
-/** The work of this many series takes a few percent of one core, so it does not matter which members do it. */
-const negligibleWork = 50_000;
+/**
+ * The work of this many series takes a few percent of one core, so it does not matter which members do it. A storm of
+ * 20,000 alerts stays below it: each has an input, and up to three series of its own.
+ */
+const negligibleWork = 100_000;
 /** A member's load is its work as a multiple of its share. Between these loads it keeps its shards, so that noise moves none. */
 const tolerated = { min: 0.8, max: 1.1 } as const;
 /** Owners change only if all members involved end up below this multiple of the donor's load. */
