@@ -33,7 +33,7 @@ interface Accepted {
   readonly atMs: number[];
 }
 
-/** Returns the directory of the node's new cgroup. */
+/** A node reads its quota as it starts, and gets ownerships in proportion. Returns the directory of its new cgroup. */
 function limitCpu({ pid }: TestNode): string {
   const isV1 = existsSync('/sys/fs/cgroup/cpu/cpu.cfs_quota_us');
   const group = `/sys/fs/cgroup/${isV1 ? 'cpu/' : ''}torchring-bench-${pid}`;
@@ -103,9 +103,11 @@ export default async function* join(): AsyncGenerator<Figure> {
   try {
     const first = await nodes.addCluster(3);
     all.push(...first);
-    await Promise.all(first.map((node) => node.restart()));
+    for (const node of first) {
+      node.start();
+      groups.push(limitCpu(node));
+    }
     await first[0]?.replicated(3);
-    for (const node of first) groups.push(limitCpu(node));
     const writing = saturate(first, accepted, stop.signal);
     writing.catch(() => undefined);
     await sleep((windowsBefore - 1) * windowSeconds * 1000);
