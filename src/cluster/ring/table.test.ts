@@ -89,11 +89,24 @@ test('while shards reach new nodes one at a time, few change owners at once, and
       arrived = table.shards.findIndex(({ replicas, inSync }) => replicas.some((id) => !inSync.includes(id)));
     }
     const ownedByNewNodes = (32 * (count - 3)) / count;
-    // A tenth of the shards. If owners did not wait for the transfers, half would change in the first table.
+    assert.equal(changes[0], 0, 'no owner changes before a shard has arrived');
+    // A tenth of the shards.
     assert.ok(Math.max(...changes) <= 3, changes.join());
     // Each may take the place of a second change, where an owner has given its replica away.
     assert.ok(changes.reduce((a, b) => a + b) <= 2 * ownedByNewNodes, changes.join());
   }
+});
+
+test('a node that restarts during a join gets ownerships back before the join ends', () => {
+  const joining = computeTable(computeTable(emptyTable(32), ring(3), 2), ring(4), 2);
+  const down = computeTable(joining, ring(4, { 'node-1': 'expected' }), 2);
+  const shards = down.shards.map((entry) =>
+    entry.replicas.includes('node-1') ? { ...entry, inSync: [...entry.inSync, 'node-1'] } : entry,
+  );
+  const back = computeTable({ ...down, shards }, ring(4), 2);
+  const owned = ({ shards }: ShardTable): number => shards.filter(({ owner }) => owner === 'node-1').length;
+  assert.equal(owned(down), 0);
+  assert.ok(owned(back) >= 32 / 4 / 2, `${owned(back)}`);
 });
 
 test('a preference order does not depend on the order of the members, and a joiner only inserts itself', () => {

@@ -61,8 +61,10 @@ export function* tableSteps(
   const sets = yield* placement.place({ donors, receivers });
   const choices = shards.map((shard, i) => shard.ownerChoice(sets[i] ?? [], () => placement.preferRoom(i)));
   yield* afterPass();
+  const running = choices.map((choice) => ({ ...choice, candidates: ring.preferRunning(choice.candidates) }));
+  const isMoving = shards.map((shard, i) => shard.movesForBalance(sets[i] ?? []));
   const owners = yield* chooseOwners(
-    choices.map((choice) => ({ ...choice, candidates: ring.preferRunning(choice.candidates) })),
+    isMoving.includes(true) ? sparingOthers(running, isMoving, ring.present.length) : running,
     ring.preferRunning(ring.present),
     sizes,
     effort,
@@ -70,6 +72,26 @@ export function* tableSteps(
   yield* afterPass();
   const entries = shards.map((shard, i) => shard.next(sets[i] ?? [], owners[i] as string));
   return following(previous, entries);
+}
+
+/**
+ * While replicas move, the other shards keep their owners. Several would otherwise change at once, for the sake of a balance
+ * that is minutes away. A member that owns far too few, as after a restart, still takes some.
+ */
+function sparingOthers(
+  choices: readonly OwnerChoice[],
+  isMoving: readonly boolean[],
+  members: number,
+): OwnerChoice[] {
+  const owned = Map.groupBy(choices, ({ previous }) => previous);
+  const ownsFew = (id: string): boolean => (owned.get(id)?.length ?? 0) < choices.length / members / 2;
+  return choices.map(({ previous, candidates }, shard) => {
+    const isSpared = !isMoving[shard] && candidates.includes(previous);
+    return {
+      previous,
+      candidates: isSpared ? candidates.filter((id) => id === previous || ownsFew(id)) : candidates,
+    };
+  });
 }
 
 /** In one piece, which is too long for Raft's thread in a large cluster. */
@@ -214,6 +236,11 @@ class ShardChange implements ShardNeed {
     const canFinish =
       survivors.some((id) => replicas.includes(id)) && arriving.every((id) => this.#ring.is(id, 'present'));
     return isBalancing && canFinish && survivors.includes(owner) && !this.#ring.isStopping(owner);
+  }
+
+  /** Whether a replica is on its way for the sake of balance, or has just arrived. */
+  movesForBalance(replicas: readonly string[]): boolean {
+    return this.#awaitsBalancing(replicas) || this.#survivors.length > replicas.length;
   }
 
   ownerChoice(replicas: readonly string[], temporaryOwners: () => readonly string[]): OwnerChoice {
