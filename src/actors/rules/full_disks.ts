@@ -22,7 +22,7 @@ export class FullDisks {
   #follow(): void {
     const { state, settleMs } = this.#view;
     const [wasFull, nowMs] = [this.#owners.length > 0, this.#clock.monotonicMs()];
-    this.#owners = fullOwners(state.table, state.full ?? []);
+    this.#owners = fullOwners(state.table, state.refusing ?? []);
     if (wasFull === this.#owners.length > 0) return;
     if (!wasFull) this.#sinceMs = nowMs;
     else {

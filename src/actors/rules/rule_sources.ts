@@ -4,7 +4,6 @@ import {
   AlertMemory,
   type BatchQueryFunc,
   type Confinement,
-  PartialDataError,
   PartialWriteError,
   type PlannedRead,
   type QueryResponse,
@@ -131,9 +130,9 @@ export class RuleSources {
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
     return {
-      query: async (expr, timeMs, signal, { file, name }, round) =>
-        responseOf(
-          await this.#accounting.one(
+      query: (expr, timeMs, signal, { file, name, partialData }, round) =>
+        this.#accounting
+          .one(
             { ...this.#specAt(timeMs), expr, ...(reads && { scope: readsOf(confinement, expr), consumer }) },
             { ruleGroup: { file, name } },
             (turn, spec) =>
@@ -144,8 +143,12 @@ export class RuleSources {
                   signal,
                 ),
               ),
-          ),
-        ),
+          )
+          .then(responseOf, (error: unknown) => {
+            if (!this.#deps.view.isSplitting || signal.aborted || partialData === 'evaluate') throw error;
+            // No shard is readable for a worker that is splitting its stores.
+            return { vector: [], incomplete: true, lacksPast: true, warnings: [errorText(error)] };
+          }),
       ...(confinement === undefined && { queryBatch: this.#queryBatch }),
       holdReason: (type) => this.#disks.holdReason(type),
       missingSamples: async (metrics) => {
@@ -217,9 +220,6 @@ export class RuleSources {
       const result = await whenServing(() => execute({ ...spec, isTableOld }));
       results = ([] as BatchResults).concat(result);
       return result;
-    } catch (error) {
-      // Alerts keep their state while a shard split prevents this worker from reading.
-      throw this.#deps.view.isSplitting && !signal.aborted ? new PartialDataError([errorText(error)]) : error;
     } finally {
       ticket.leave(results?.flatMap((result) => (typeof result === 'string' ? [] : (result.stats ?? []))));
     }

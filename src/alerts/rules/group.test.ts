@@ -148,6 +148,7 @@ for (const stepsBeforeReload of [0, 1]) {
       lifetimeMinMs: 0,
       attach: () => undefined,
       save: async () => true,
+      saveHolds: async () => undefined,
       prune: async () => undefined,
       clear: async () => undefined,
       takeOver: async () => {

@@ -283,6 +283,8 @@ export class RuleGroup {
     const stepStartMs = this.#deps.clock.monotonicMs();
     const { sends, samplesWritten } = await this.#evaluateRules(slotMs, signal);
     this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - stepStartMs);
+    // Not awaited: holds begin in failovers, when a commit may be slow.
+    void this.#deps.shared?.saveHolds();
     await Promise.all(sends);
     await this.#gaps.confirm(slotMs, (rule, filledMs) => this.#evaluateMissed(rule, filledMs, signal));
     await this.#deps.shared?.prune();

@@ -33,6 +33,13 @@ export class Hold {
   /** What missing data did to the last evaluation. */
   effect: HoldEffect | undefined;
 
+  /** Continues the hold that the rule had on another node, if any. */
+  resume(sinceMs: number | undefined, nowMs: number): void {
+    const ageMs = Math.max(0, nowMs - (sinceMs ?? nowMs));
+    this.incompleteSinceMs = sinceMs;
+    this.keptMs = ageMs <= holdMaxMs ? ageMs : 0;
+  }
+
   /** Throws PartialDataError if the rule keeps its state. Returns the time since which its alerts have been waiting. */
   admit({ incomplete, warnings }: QueryResponse, context: HoldContext): number {
     const sinceMs = this.incompleteSinceMs ?? context.timeMs;

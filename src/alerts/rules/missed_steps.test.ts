@@ -20,6 +20,7 @@ const shared: SharedGroupState = {
   mustTakeOver: false,
   takeOver: async () => undefined,
   save: async () => true,
+  saveHolds: async () => undefined,
   prune: async () => undefined,
   clear: async () => undefined,
 };

@@ -10,10 +10,12 @@ export interface SharedGroupState {
   attach(rules: readonly AlertingRule[]): void;
   /** Another node may have run the group since the last `takeOver`. */
   readonly mustTakeOver: boolean;
-  /** Gives the rules their saved alerts. */
+  /** Gives the rules their saved alerts and holds. */
   takeOver(): Promise<void>;
   /** Saves the rule's state transitions. Never rejects: false means that the next call has to save them. */
   save(rule: AlertingRule): Promise<boolean>;
+  /** Saves since when each rule's results have been incomplete. Never rejects. */
+  saveHolds(): Promise<void>;
   /** Removes the state of rules that are no longer configured. Never rejects. */
   prune(): Promise<void>;
   /** Removes the state of a group that is no longer configured. Never rejects. */

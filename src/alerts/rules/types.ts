@@ -36,7 +36,11 @@ export type GroupQueryFunc = (
   expr: string,
   timeMs: number,
   signal: AbortSignal,
-  group: { readonly file: string; readonly name: string },
+  group: {
+    readonly file: string;
+    readonly name: string;
+    readonly partialData?: PartialDataPolicy | undefined;
+  },
   /** For a rule's own query. Queries with the same round may share the results of subexpressions. */
   round?: Round,
 ) => Promise<QueryResponse>;

@@ -6,19 +6,20 @@ import { Labels } from '../../lib/model/index.ts';
 import { type Alert, type AlertingRule, pendingAlert } from '../rules/index.ts';
 import { groupConfig, RuleWorld, ruleConfig } from '../rules/testing/world.ts';
 import { ReplicatedRuleState } from './rule_state.ts';
-import { RuleStateKeys } from './rule_state_keys.ts';
+import { namespaceOf, RuleStateKeys } from './rule_state_keys.ts';
 
 const config = groupConfig([ruleConfig({ alert: 'Storm' }), ruleConfig({ alert: 'Small' })]);
 
 /** The group on a node that saves its alerts in `entries`. */
-async function started(entries: Map<string, KeyedEntry>) {
-  const world = new RuleWorld();
+async function started(entries: Map<string, KeyedEntry>, nowMs = 0) {
+  const world = Object.assign(new RuleWorld(), { nowMs });
   const shared = new ReplicatedRuleState(
     () => 0,
     () => new RuleStateKeys({ id: 'group', config }, () => []),
     {
       authority: () => ({ epochs: [1], hasQuorum: true, mayActAlone: false, hasOtherMembers: true }),
-      load: async () => [...entries.values()],
+      load: async (namespaces) =>
+        [...entries.values()].filter(({ key }) => namespaces.includes(namespaceOf(key))),
       commit: async (updates) => {
         for (const one of updates)
           'put' in one ? entries.set(one.put.key, one.put) : entries.delete(one.remove);
@@ -30,7 +31,7 @@ async function started(entries: Map<string, KeyedEntry>) {
   const group = world.group(config, {}, { shared });
   await group.takeOver();
   const [storm, small] = group.alertingRules as [AlertingRule, AlertingRule];
-  return { shared, storm, small };
+  return { world, group, shared, storm, small };
 }
 
 const alertOf = (id: number, state: Alert['state']): Alert => ({
@@ -47,6 +48,30 @@ test('a move does not restart the hold of an alert', async () => {
   alert.heldSinceMs = 1_000;
   await shared.save(small);
   assert.equal((await started(entries)).small.alerts[0]?.heldSinceMs, 1_000);
+});
+
+const minute = 60_000;
+
+/** Evaluates the group on a new node, which gets an incomplete result unless there is a `vector`. Returns the effect of the hold. */
+async function afterMove(entries: Map<string, KeyedEntry>, minutes: number, vector?: []): Promise<string> {
+  const { world, group, small } = await started(entries, minutes * minute);
+  world.answers.set('up == 0', vector ?? { vector: [], incomplete: true, warnings: ['node b is down'] });
+  await world.at(group, minutes * minute);
+  return small.hold.effect?.kind ?? 'none';
+}
+
+test('moves do not restart the five minutes of a rule, and a complete result does', async () => {
+  const entries = new Map<string, KeyedEntry>();
+  for (const minutes of [1, 3, 5]) assert.equal(await afterMove(entries, minutes), 'kept');
+  for (const minutes of [6, 12, 18]) assert.equal(await afterMove(entries, minutes), 'evaluated');
+  await afterMove(entries, 19, []);
+  assert.deepEqual([...entries.keys()], []);
+  assert.equal(await afterMove(entries, 20), 'kept');
+});
+
+test('a hold from before a long outage does not shorten the one after it', async () => {
+  const entries = new Map<string, KeyedEntry>();
+  assert.deepEqual([await afterMove(entries, 1), await afterMove(entries, 60)], ['kept', 'kept']);
 });
 
 test('a storm saves its firing alerts before its resolved ones, and is evicted apart from other rules', async () => {

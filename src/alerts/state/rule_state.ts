@@ -6,7 +6,13 @@
 import type { EntryUpdate, KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import { assert, type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
-import { type Alert, type AlertingRule, type SharedGroupState, smallAlertsMax } from '../rules/index.ts';
+import {
+  type Alert,
+  type AlertingRule,
+  holdMaxMs,
+  type SharedGroupState,
+  smallAlertsMax,
+} from '../rules/index.ts';
 import { inBatches } from './entry_queue.ts';
 import { putJson, readJson } from './replication.ts';
 import { digest, prefixOf, type RuleStateKeys } from './rule_state_keys.ts';
@@ -18,6 +24,9 @@ const failoverLifetimeMs = 4 * 60_000;
 /** Entries are rewritten daily, so only those of groups that no longer run expire. */
 const dayMs = 24 * 3_600_000;
 const entryLifetimeMs = 7 * dayMs;
+
+/** The start of a rule's hold has a namespace of its own, since release 0.8.0 takes every entry of the group's for an alert. */
+const holdKey = (prefix: string): string => `hold:${prefix}`;
 
 /** What a node's rule groups need to know of the cluster. */
 export interface RuleAuthority {
@@ -79,6 +88,8 @@ export class ReplicatedRuleState implements SharedGroupState {
    * unknown.
    */
   readonly #saved = new Map<string, Map<string, string>>();
+  /** Likewise, by the keys of holds. */
+  readonly #savedHolds = new Map<string, string | undefined>();
   /** The shard epoch for which the alerts in memory are current. */
   #epoch: number | undefined;
   #mayHaveDetached = false;
@@ -123,7 +134,9 @@ export class ReplicatedRuleState implements SharedGroupState {
     const epoch = this.#deps.authority().epochs[this.#shard()] ?? 0;
     const keys = this.#keys;
     assert(keys !== undefined, 'alerting invariant violated: the rules are attached before a takeover');
-    const stored = Map.groupBy(await this.#deps.load(keys.namespaces), ({ key }) => prefixOf(key));
+    const { load, clock } = this.#deps;
+    const [entries, holds] = await Promise.all([load(keys.namespaces), load(keys.namespaces.map(holdKey))]);
+    const stored = Map.groupBy(entries, ({ key }) => prefixOf(key));
     // Between consecutive epochs there was no other owner, so memory is at least as new as the saved state.
     const isContinued = epoch - 1 === this.#epoch;
     this.#epoch = epoch;
@@ -131,9 +144,16 @@ export class ReplicatedRuleState implements SharedGroupState {
     const prefixes = new Set(stored.keys());
     const sources = keys.sources(prefixes);
     for (const prefix of keys.abandoned(prefixes)) this.#read(prefix, stored);
-    for (const [i, rule] of [...this.#prefixes.keys()].entries()) {
+    for (const [i, [rule, prefix]] of [...this.#prefixes].entries()) {
       const alerts = this.#read(sources[i] ?? '', stored);
-      if (!isContinued) rule.replaceAlerts(alerts);
+      const hold = holds.find(
+        ({ key, expiresAtMs }) => key === holdKey(prefix) && expiresAtMs > clock.nowMs(),
+      );
+      this.#savedHolds.set(holdKey(prefix), hold && '');
+      if (!isContinued) {
+        rule.replaceAlerts(alerts);
+        rule.hold.resume(hold && readJson(hold), clock.nowMs());
+      }
       for (const alert of rule.alerts) alert.lastSentAtMs = undefined;
     }
     this.#mayHaveDetached = true;
@@ -165,6 +185,29 @@ export class ReplicatedRuleState implements SharedGroupState {
     return this.#write(prefix, active.slice(0, savedAlertsMax));
   }
 
+  async saveHolds(): Promise<void> {
+    if (this.mustTakeOver || !this.#mayWrite) return;
+    const nowMs = this.#deps.clock.nowMs();
+    const updates = new Map<string, EntryUpdate>();
+    for (const [{ hold }, prefix] of this.#prefixes) {
+      const [key, sinceMs] = [holdKey(prefix), hold.incompleteSinceMs];
+      // Renewed while it lasts. One that a stopped cluster has left behind expires, or it would cut the next hold short.
+      const signature = sinceMs === undefined ? undefined : `${sinceMs} ${Math.floor(nowMs / holdMaxMs)}`;
+      if (signature === this.#savedHolds.get(key)) continue;
+      this.#savedHolds.set(key, signature);
+      updates.set(
+        key,
+        signature ? putJson('rule', key, sinceMs, nowMs + 2 * holdMaxMs) : { space: 'rule', remove: key },
+      );
+    }
+    if (!(await this.#commit([...updates.values()])))
+      for (const key of updates.keys()) this.#savedHolds.set(key, '');
+  }
+
+  get #mayWrite(): boolean {
+    return this.#deps.authority().hasQuorum && !this.isSuspended;
+  }
+
   clear(): Promise<void> {
     this.#prefixes.clear();
     this.#mayHaveDetached = true;
@@ -189,7 +232,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   /** Returns whether the Raft state now has exactly these alerts under the prefix. */
   async #write(prefix: string, alerts: readonly Alert[]): Promise<boolean> {
     if (alerts.length === 0 && !this.#saved.has(prefix)) return true;
-    if (!this.#deps.authority().hasQuorum || this.isSuspended) return false;
+    if (!this.#mayWrite) return false;
     const nowMs = this.#deps.clock.nowMs();
     const saved = this.#saved.get(prefix) ?? new Map<string, string>();
     const wanted = new Map(alerts.map((alert) => [alert.labels.key(), signatureOf(alert, nowMs)]));

@@ -32,6 +32,8 @@ export interface MemberMeta {
   readonly hasUnlistedData: boolean;
   /** Its disk is full or refuses writes: it serves reads, but should own no shard. */
   readonly isDiskFull?: boolean;
+  /** It reports `isDiskFull` only because it fails to split its stores, and it serves no reads either. */
+  readonly isSplitStalled?: boolean;
   /** It is about to stop: it stays an in-sync replica, but should own no shard that another one can. */
   readonly isStopping?: boolean;
   /** It is close to its memory limit, so the owners of its replicas ration new series. */

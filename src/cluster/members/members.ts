@@ -6,7 +6,9 @@ import type { Member, MemberMeta } from '../gossip/types.ts';
 import type { UnlistedData } from '../shards/unlisted_data.ts';
 import type { Membership } from './membership.ts';
 
-type Announcement = Partial<Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow'>>;
+type Announcement = Partial<
+  Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow' | 'isSplitStalled'>
+>;
 
 export class Members {
   readonly #gossip: Membership;

@@ -26,6 +26,7 @@ const textLengthMax = 512;
 const holdVersion = 'hold-version';
 const starting = 'starting';
 const memoryLow = 'memory-low';
+const splitStalled = 'split-stalled';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -70,6 +71,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
       ...(meta.holdsVersion === true ? [holdVersion] : []),
       ...(meta.isStarting === true ? [starting] : []),
       ...(meta.isMemoryLow === true ? [memoryLow] : []),
+      ...(meta.isSplitStalled === true ? [splitStalled] : []),
     ],
   };
 }
@@ -178,6 +180,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.capabilities.includes(holdVersion) ? { holdsVersion: true } : {}),
     ...(wire.capabilities.includes(starting) ? { isStarting: true } : {}),
     ...(wire.capabilities.includes(memoryLow) ? { isMemoryLow: true } : {}),
+    ...(wire.capabilities.includes(splitStalled) ? { isSplitStalled: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
     streamPorts,

@@ -32,6 +32,7 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     demoted: cluster.health.excluded,
     unreachable: unreachableFrom(self, cluster.health.records),
     full: live.filter(({ meta }) => meta.isDiskFull).map(({ meta }) => meta.id),
+    refusing: live.filter(({ meta }) => meta.isDiskFull && !meta.isSplitStalled).map(({ meta }) => meta.id),
     isFollowerMemoryLow: live.some(
       ({ meta: { id, isMemoryLow } }) =>
         isMemoryLow &&

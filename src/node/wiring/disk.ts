@@ -33,11 +33,14 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
   calls.handle(commitGapCall, (gap) => gaps.change((known) => withGap(known, gap)));
   calls.handle(addLossCall, (gap) => gaps.addLoss(gap));
   calls.handle(acceptGapCall, (id) => gaps.change((known) => known.filter((gap) => gapId(gap) !== id)));
-  const refusingWorkers = new Set<number>();
-  calls.handle(writableCall, ({ worker, isWritable }) => {
-    if (isWritable) refusingWorkers.delete(worker);
-    else refusingWorkers.add(worker);
-    cluster.diskState.setStoresWritable(refusingWorkers.size === 0);
+  const workerStates = new Map<number, string>();
+  let isSplitStalled = false;
+  calls.handle(writableCall, ({ worker, state }) => {
+    const states = new Set(workerStates.set(worker, state).values());
+    const wasSplitStalled = isSplitStalled;
+    isSplitStalled = states.has('splitStalled') && !states.has('refusing');
+    if (isSplitStalled !== wasSplitStalled) cluster.members.announce({ isSplitStalled });
+    cluster.diskState.setStoresWritable(!isSplitStalled && !states.has('refusing'));
   });
   onStop(keepDiskMarked(cluster, clock));
   onStop(async () => {

@@ -56,4 +56,7 @@ export const commitGapCall: LocalCall<KnownGap, void> = localCall('commitGap', {
 /** Returns when the gap would survive a crash. It is committed once there is a quorum. */
 export const addLossCall: LocalCall<KnownGap, void> = localCall('addLoss', long);
 export const acceptGapCall: LocalCall<string, void> = localCall('acceptGap', short);
-export const writableCall: LocalCall<{ worker: number; isWritable: boolean }, void> = localCall('writable');
+export const writableCall: LocalCall<
+  { worker: number; state: 'writable' | 'refusing' | 'splitStalled' },
+  void
+> = localCall('writable');

@@ -38,8 +38,10 @@ export interface ClusterState extends UnorderedWrites {
   readonly isFollowerMemoryLow?: boolean;
   /** The largest replication factor of the other members. */
   readonly copies?: number;
-  /** Members whose disk is full. */
+  /** Members that cannot write, because their disk is full or their split has stalled. */
   readonly full?: readonly string[];
+  /** Those of them that refuse samples but serve reads, so that no result shows what is missing. */
+  readonly refusing?: readonly string[];
   /** Members, dead ones included, that may have data of any shard without the table saying so. */
   readonly unlisted?: readonly string[];
   /** By member: a number that changes when it loses its disk, no later than the table does. */

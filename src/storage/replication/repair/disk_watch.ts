@@ -21,7 +21,7 @@ export class DiskWatch {
   readonly #deps: Deps;
   readonly #low = new Set<GuardedStore>();
   readonly #freeBytes: Gauge;
-  #toldWritable: boolean | undefined;
+  #toldState: string | undefined;
 
   constructor(stores: readonly GuardedStore[], deps: Deps) {
     this.#stores = stores;
@@ -50,11 +50,12 @@ export class DiskWatch {
   async tell(): Promise<void> {
     const { control, view, workerIndex: worker } = this.#deps;
     // Other replicas have to take over from a worker that cannot split its stores, whatever the cause.
-    const isWritable = this.#refusal === undefined && !view.isSplitStalled && !view.yieldsShards;
-    if (isWritable === this.#toldWritable) return;
-    this.#toldWritable = undefined;
-    await callThread(control, writableCall, { worker, isWritable });
-    this.#toldWritable = isWritable;
+    const ofSplit = view.isSplitStalled ? 'splitStalled' : view.yieldsShards ? 'refusing' : 'writable';
+    const state = this.#refusal === undefined ? ofSplit : 'refusing';
+    if (state === this.#toldState) return;
+    this.#toldState = undefined;
+    await callThread(control, writableCall, { worker, state });
+    this.#toldState = state;
   }
 
   async #measure(store: GuardedStore): Promise<number> {

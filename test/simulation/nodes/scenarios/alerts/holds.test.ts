@@ -1,6 +1,7 @@
 /** Missing data delays a page only if the rule needs that data, and by five minutes at most. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { StoreSplitter } from '../../../../../src/storage/tsdb/split/store_splitter.ts';
 import { sicknesses } from '../../simulator/faults/sicknesses.ts';
 import { RulesScene } from './rules_scene.ts';
 
@@ -92,3 +93,48 @@ test('a demoted node with a hung worker keeps no alert firing', () => {
     assert.deepEqual(await scene.query('ALERTS'), []);
   });
 });
+
+for (const stalled of ['one node', 'the only node'])
+  test(`a split that stalls on ${stalled} holds the rules for five minutes`, (context) => {
+    const rules = rulesOf({ alert: 'Hot', expr: 'sum(heat) > 0' });
+    const shape = {
+      copies: 1,
+      shards: 4,
+      targets: 12,
+      scrapeIntervalMs: intervalMs,
+      rules,
+      alertmanager,
+      pace,
+    };
+    return RulesScene.run({ ...shape, nodes: stalled === 'one node' ? 2 : 1 }, async (scene) => {
+      const { cluster } = scene;
+      cluster.targets.expose = () => 'heat 1\n';
+      await cluster.pause(minuteMs);
+      assert.deepEqual(taken(scene), ['fires']);
+      const { split } = StoreSplitter.prototype;
+      let broken: StoreSplitter | undefined;
+      context.mock.method(
+        StoreSplitter.prototype,
+        'split',
+        function (this: StoreSplitter, ...args: Parameters<typeof split>) {
+          broken ??= this;
+          return broken === this ? Promise.reject(new Error('EMLINK')) : split.apply(this, args);
+        },
+      );
+      const ofRule = (): string[] =>
+        scene.sent.flatMap(({ alerts, intent }) =>
+          alerts[0]?.labels['alertname'] === 'Hot'
+            ? intent.firing.length > 0
+              ? 'fires'
+              : 'resolved'
+            : [],
+        );
+      await cluster.splitShards();
+      cluster.targets.expose = () => 'heat 0\n';
+      await cluster.pause(4 * minuteMs);
+      assert.deepEqual(ofRule(), []);
+      await cluster.pause(minuteMs + 2 * intervalMs);
+      assert.deepEqual(ofRule(), ['resolved']);
+      assert.match(String(await holdsIn(scene)), /evaluates incomplete data/);
+    });
+  });
