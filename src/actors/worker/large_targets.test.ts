@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
-import { Labels } from '../../lib/model/index.ts';
+import { Labels, matchesAll } from '../../lib/model/index.ts';
 import type { HostedShards } from '../../storage/shards/index.ts';
 import type { ActiveSeriesRequest } from '../../storage/tsdb/index.ts';
 import { largeTargets, spreadingLabels } from './large_targets.ts';
@@ -60,4 +60,20 @@ test('a large shard is sampled again only when its size has changed, or after te
   assert.deepEqual(await look(), [200_000, 2]);
   nowMs += 601_000;
   assert.deepEqual(await look(), [200_000, 3]);
+});
+
+test('a storm of alerts does not make their target large', async () => {
+  const found = [];
+  for (const name of ['queue_length', 'ALERTS', 'ALERTS_FOR_STATE']) {
+    const eachActiveSeries = async ({ matchers, visit }: ActiveSeriesRequest) => {
+      for (let i = 0; i < 2000; i++) {
+        const labels = Labels.fromRecord({ __name__: name, job: 'a', instance: 'b', path: `${i}` });
+        if (matchesAll(matchers, labels)) visit(labels);
+      }
+    };
+    const store = (shard: number) => ({ stats: () => ({ series: shard === 0 ? 100_000 : 10 }) });
+    const hosted = { hosted: [0, 1], store, eachActiveSeries } as unknown as HostedShards;
+    found.push((await largeTargets({ hosted, view: { owns: () => true }, clock: systemClock })).length);
+  }
+  assert.deepEqual(found, [1, 0, 0]);
 });

@@ -1,4 +1,5 @@
 /** Finds a target that makes its shard much larger than the others, and the labels that would spread its series. */
+import { withoutAlerts } from '../../collect/staleness/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { compareBytes, type Labels, Matcher, MatchType, metadataLabels } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
@@ -97,7 +98,7 @@ async function largestTarget(
 ): Promise<Sample['target']> {
   const sample: Labels[] = [];
   const stride = Math.ceil(series / sampleSize);
-  const matchers = [Matcher.create(MatchType.NotEqual, 'instance', '')];
+  const matchers = [Matcher.create(MatchType.NotEqual, 'instance', ''), ...withoutAlerts];
   const visit = (labels: Labels): void => void sample.push(labels);
   await hosted.eachActiveSeries({ shard, matchers, sinceMs: clock.nowMs() - activeMs, stride, visit });
   const own = largestGroup(sample, ['job', 'instance']);

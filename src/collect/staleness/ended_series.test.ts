@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
-import { Labels, type SeriesColumns } from '../../lib/model/index.ts';
+import { Labels, matchesAll, type SeriesColumns } from '../../lib/model/index.ts';
 import { abandonedSeries, replacedSeries, type Search } from './ended_series.ts';
 import { heartbeatOf, type Writer } from './writer.ts';
 
@@ -86,4 +86,18 @@ test('no staleness marker is written after a scrape that has been deleted', asyn
     return (await replacedSeries(search, { completedMs: 20_000, firstMs: 20_000 }))?.refs.length ?? 0;
   };
   assert.deepEqual([await markersWith([10_000, 20_000]), await markersWith([10_000])], [1, 0]);
+});
+
+test("the search for a target's series does not read the alerts that have its labels", async () => {
+  const names = ['ALERTS', 'ALERTS_FOR_STATE', 'queue_length'];
+  const stored = names.map((name) => Labels.fromRecord({ __name__: name, job: 'j' }));
+  const selected: string[][] = [];
+  for (const writer of writers) {
+    const read: Search['read'] = async ({ matchers }) => {
+      selected.push(stored.filter((labels) => matchesAll(matchers, labels)).map((one) => one.metricName));
+      return [];
+    };
+    await abandonedSeries({ writer, read, nowMs: 60_000, lookbackMs: 300_000 } as Search, timestamps);
+  }
+  assert.deepEqual(selected, [names, ['queue_length']]);
 });

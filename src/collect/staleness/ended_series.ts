@@ -18,6 +18,7 @@ import {
   type WriteBatch,
   WriteBatchBuilder,
 } from '../../lib/model/index.ts';
+import { withoutAlerts } from './rule_writers.ts';
 import {
   heartbeatName,
   isOnSchedule,
@@ -194,7 +195,8 @@ function runsOf(writer: Writer, times: Float64Array = new Float64Array(0)): Runs
 /** The series that match the writer's selector and are not stale, without those that are known to be another's. */
 async function liveSeries(search: Search): Promise<SeriesColumns[]> {
   const { writer, read, isRuleResult } = search;
-  const found = await read({ matchers: matchersOf(writer.selector), ...rangeOf(search), isNewestOnly: true });
+  const matchers = matchersOf(writer.selector).concat(writer.kind === 'target' ? withoutAlerts : []);
+  const found = await read({ matchers, ...rangeOf(search), isNewestOnly: true });
   const filter = async (
     all: readonly SeriesColumns[],
     keeps: (series: SeriesColumns) => boolean,

@@ -2,6 +2,8 @@
 import {
   type KnownGap,
   type Labels,
+  Matcher,
+  MatchType,
   metricNameLabel,
   type SeriesScope,
   scopeTest,
@@ -9,6 +11,10 @@ import {
 import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
 
 const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
+/** Alerts carry their target's labels, and in a storm far outnumber its own series. */
+export const withoutAlerts: readonly Matcher[] = alertSeriesNames.map((name) =>
+  Matcher.create(MatchType.NotEqual, metricNameLabel, name),
+);
 
 /** One rule of a group. */
 export interface RuleOutput {
