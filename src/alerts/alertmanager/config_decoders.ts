@@ -8,7 +8,6 @@ import {
   decodeValue,
   decodeYaml,
   type Fields,
-  type HttpClientConfig,
   httpClient,
   httpHeaders,
   type ObjectDecoder,
@@ -210,19 +209,8 @@ function checkReferences(
   for (const child of children) checkReferences(child, receivers, intervals);
 }
 
-interface Tracing {
-  readonly clientType: string | undefined;
-  readonly endpoint: string;
-  readonly samplingFraction: number;
-  readonly insecure: boolean;
-  readonly tlsConfig: unknown;
-  readonly headers: unknown;
-  readonly compression: string;
-  readonly timeoutMs: number;
-}
-
 /** Only validated: the node's tracing is configured in prometheus.yml. */
-const tracing = decode.object<Tracing>(
+const tracing = decode.object(
   {
     clientType: field<string | undefined>(
       'client_type',
@@ -254,21 +242,7 @@ const fileOutput = decode.object<{ readonly name: string; readonly path: string 
   },
 );
 
-interface WebhookOutput {
-  readonly name: string;
-  readonly url: string;
-  readonly httpConfig: HttpClientConfig | undefined;
-  readonly timeoutMs: number;
-  readonly workers: number;
-  readonly maxRetries: number;
-  readonly retryBackoffMs: number;
-  readonly batch: boolean;
-  readonly batchMaxEvents: number;
-  readonly batchMaxBytes: number;
-  readonly batchFlushIntervalMs: number;
-}
-
-const webhookOutput = decode.object<WebhookOutput>(
+const webhookOutput = decode.object(
   {
     name: field('name', string),
     url: field('url', secretUrl),
@@ -290,19 +264,7 @@ const webhookOutput = decode.object<WebhookOutput>(
   },
 );
 
-interface KafkaOutput {
-  readonly name: string;
-  readonly brokers: readonly string[];
-  readonly topic: string;
-  readonly clientId: string;
-  readonly format: string;
-  readonly acks: string;
-  readonly compression: string;
-  readonly bufferSize: number;
-  readonly tlsConfig: unknown;
-}
-
-const kafkaOutput = decode.object<KafkaOutput>(
+const kafkaOutput = decode.object(
   {
     name: field('name', string),
     brokers: field('brokers', list(string)),
@@ -328,12 +290,7 @@ const kafkaOutput = decode.object<KafkaOutput>(
 );
 
 /** Only validated: events are not recorded. */
-const eventRecorder = decode.object<{
-  readonly fileOutputs: readonly unknown[];
-  readonly webhookOutputs: readonly unknown[];
-  readonly kafkaOutputs: readonly unknown[];
-  readonly stdoutOutputs: readonly unknown[];
-}>({
+const eventRecorder = decode.object({
   fileOutputs: field<readonly unknown[]>('file_outputs', list(fileOutput)),
   webhookOutputs: field<readonly unknown[]>('webhook_outputs', list(webhookOutput)),
   kafkaOutputs: field<readonly unknown[]>('kafka_outputs', list(kafkaOutput)),

@@ -145,19 +145,8 @@ function checkGrouping({ groupBy = [], groupIntervalMs, repeatIntervalMs }: RawR
   if (repeatIntervalMs === 0) report('repeat_interval cannot be zero', 'repeat_interval');
 }
 
-interface RawInhibitRule {
-  readonly name: string;
-  readonly sourceMatch: readonly MatcherConfig[];
-  readonly sourceMatchRe: readonly MatcherConfig[];
-  readonly sourceMatchers: readonly MatcherConfig[];
-  readonly targetMatch: readonly MatcherConfig[];
-  readonly targetMatchRe: readonly MatcherConfig[];
-  readonly targetMatchers: readonly MatcherConfig[];
-  readonly equal: readonly string[];
-}
-
 /** One entry of `inhibit_rules`. */
-export const inhibitRule: Decoder<InhibitRule> = decode.section<RawInhibitRule, InhibitRule>(
+export const inhibitRule: Decoder<InhibitRule> = decode.section(
   {
     name: field('name', string),
     sourceMatch: field('source_match', equalities),

@@ -4,12 +4,14 @@
  */
 
 import { type Clock, errorText, type Logger, retry } from '../../lib/base/index.ts';
-import type { LateSend, Outcome, StoredAlert } from '../alertmanager/index.ts';
+import { entryKey, type LateSend, type Outcome, type StoredAlert } from '../alertmanager/index.ts';
 import type { PostedAlert } from '../rules/index.ts';
-import { UncommittedOutcomes } from './uncommitted_outcomes.ts';
 
 const alertsPerPostMax = 1_000;
-const lateSendsMax = 10_000;
+/** Of outcomes, and of late sends. Beyond this the receivers of the others may be notified twice. */
+const reportsMax = 10_000;
+/** The next leader waits only seconds before it repeats them, too short for a round trip each. */
+const concurrentOutcomesMax = 128;
 const lateSendsPerReportMax = 16;
 const attemptsMax = 10;
 const retryMs = 500;
@@ -18,7 +20,7 @@ interface Deps {
   readonly hasLeader: () => boolean;
   readonly sendOutcome: (outcome: Outcome) => Promise<void>;
   readonly sendLate: (sends: readonly LateSend[]) => Promise<void>;
-  readonly sendAlerts: (alerts: readonly PostedAlert[], consumer?: string) => Promise<void>;
+  readonly sendAlerts: (alerts: readonly PostedAlert[], consumer?: string) => Promise<unknown>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -31,13 +33,22 @@ const posted = (alert: StoredAlert): PostedAlert => ({
   generatorURL: alert.generatorUrl,
 });
 
+/** Sends the queue's items in batches. If `send` rejects, the rest stay, as does an item that is replaced meanwhile. */
+async function drain<T>(queue: Map<string, T>, size: number, send: (batch: T[]) => Promise<unknown>) {
+  while (queue.size > 0) {
+    const batch = [...queue].slice(0, size);
+    await send(batch.map(([, item]) => item));
+    for (const [key, item] of batch) if (queue.get(key) === item) queue.delete(key);
+  }
+}
+
 export class LeaderHandoff {
   readonly #deps: Deps;
-  readonly #outcomes = new UncommittedOutcomes();
+  /** The latest delivery of each integration and group. */
+  readonly #outcomes = new Map<string, Outcome>();
   readonly #alerts = new Map<string, StoredAlert>();
   readonly #late: LateSend[] = [];
   #sending: Promise<void> = Promise.resolve();
-
   #runs = 0;
 
   constructor(deps: Deps) {
@@ -45,7 +56,11 @@ export class LeaderHandoff {
   }
 
   add(outcomes: readonly Outcome[], alerts: readonly StoredAlert[]): void {
-    for (const outcome of outcomes) this.#outcomes.add(outcome);
+    for (const outcome of outcomes) {
+      const key = outcome.entry && entryKey(outcome.entry);
+      if (key && (this.#outcomes.has(key) || this.#outcomes.size < reportsMax))
+        this.#outcomes.set(key, outcome);
+    }
     for (const alert of alerts) this.#alerts.set(alert.fingerprint, alert);
     this.send();
   }
@@ -53,7 +68,7 @@ export class LeaderHandoff {
   addLate(sends: readonly LateSend[]): void {
     if (sends.length === 0) return;
     const isQueued = this.#runs > 1;
-    this.#late.push(...sends.slice(0, lateSendsMax - this.#late.length));
+    this.#late.push(...sends.slice(0, reportsMax - this.#late.length));
     if (!isQueued) this.send();
   }
 
@@ -68,11 +83,14 @@ export class LeaderHandoff {
   }
 
   async #sendWithRetries(): Promise<void> {
-    const { hasLeader, sendOutcome, sendLate, clock, log } = this.#deps;
+    const { hasLeader, sendAlerts, sendOutcome, sendLate, clock, log } = this.#deps;
     await retry(clock, { pauseMs: retryMs, attemptsMax }, async () => {
       if (!hasLeader()) return;
-      await this.#sendAlerts();
-      await this.#outcomes.bring(sendOutcome);
+      await drain(this.#alerts, alertsPerPostMax, async (batch) => {
+        for (const [consumer, alerts] of Map.groupBy(batch, (alert) => alert.consumer))
+          await sendAlerts(alerts.map(posted), consumer);
+      });
+      await drain(this.#outcomes, concurrentOutcomesMax, (batch) => Promise.all(batch.map(sendOutcome)));
       while (this.#late.length > 0) {
         const sends = this.#late.slice(0, lateSendsPerReportMax);
         await sendLate(sends);
@@ -84,15 +102,5 @@ export class LeaderHandoff {
         'Failed to tell the leader about notifications sent without a quorum',
       ),
     );
-  }
-
-  async #sendAlerts(): Promise<void> {
-    while (this.#alerts.size > 0) {
-      const batch = [...this.#alerts.values()].slice(0, alertsPerPostMax);
-      for (const [consumer, alerts] of Map.groupBy(batch, (alert) => alert.consumer)) {
-        await this.#deps.sendAlerts(alerts.map(posted), consumer);
-        for (const { fingerprint } of alerts) this.#alerts.delete(fingerprint);
-      }
-    }
   }
 }
