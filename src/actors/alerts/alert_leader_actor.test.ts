@@ -87,14 +87,14 @@ class World {
     if (entry !== undefined) this.committed.set(entry.key, entry);
   }
 
-  post(alerts: unknown): Promise<void> {
+  post(alerts: unknown): Promise<unknown> {
     const leader = this.leader as ActorRef<AlertLeaderMessage>;
     return this.scheduler.runUntilSettled(
-      leader.ask<void>((replyTo) => ({ type: 'alerts', alerts, replyTo }), 1_000),
+      leader.ask<number | undefined>((replyTo) => ({ type: 'alerts', alerts, replyTo }), 1_000),
     );
   }
 
-  fire(name: string): Promise<void> {
+  fire(name: string): Promise<unknown> {
     return this.post([
       { labels: { alertname: name }, endsAt: new Date(this.scheduler.clock.nowMs() + 600_000).toISOString() },
     ]);

@@ -60,7 +60,9 @@ export type AlertLeaderMessage =
       readonly isHandoff?: boolean;
       /** Without a ticket, the post is ordered by its arrival. */
       readonly ticket?: Ticket | undefined;
-      readonly replyTo: ReplyTo<void>;
+      /** The sender reports the alerts for which there is no room, and the reply counts them. */
+      readonly reportsFull?: boolean;
+      readonly replyTo: ReplyTo<number | undefined>;
     }
   /** An event of this node, which needs nothing but the dispatcher. */
   | { readonly type: 'event'; readonly event: DispatcherEvent }
@@ -250,7 +252,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     context: ActorContext<AlertLeaderMessage>,
   ): void {
     const current = this.#ticket(context);
-    const { alerts: posted, holder: consumer, isHandoff, ticket = current, replyTo } = message;
+    const { alerts: posted, holder: consumer, isHandoff, reportsFull, ticket = current, replyTo } = message;
     if (ticket.issuer !== current.issuer || current.issuedMs - ticket.issuedMs > ticketLifetimeMs) {
       replyTo.fail(new CodedError('no_leader', 'the alerts reached the leader too late; send them again'));
       return;
@@ -275,9 +277,13 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     };
     const alerts = outcome.alerts.map((alert) => ({ ...alert, ...origin }));
     const reports = isHandoff === true ? this.#unheardOf(alerts) : alerts;
-    this.#step({ kind: 'alerts', alerts: reports }, context);
-    const [firstError] = outcome.errors;
-    if (firstError === undefined) settle(this.#saved, replyTo);
+    let refused = 0;
+    this.#step({ kind: 'alerts', alerts: reports, ...(reportsFull && { onFull: () => refused++ }) }, context);
+    if (outcome.errors.length === 0)
+      settle(
+        this.#saved.then(() => refused),
+        replyTo,
+      );
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));
   }
 

@@ -31,6 +31,8 @@ class World {
   standIn: string | undefined;
   readonly hooks = new Map<string, ClusterHooks>();
   resends = 0;
+  alertBytesMax: number | undefined;
+  readonly refused: string[] = [];
   /** The registry of the node that was created last. */
   registry = new Registry();
   readonly transfers: string[] = [];
@@ -79,6 +81,8 @@ class World {
       }),
       quorum: { mayActAlone: true, onChange: () => undefined },
       onQuorumLoss,
+      alertBytesMax: this.alertBytesMax,
+      onRefusal: (_, consumer) => this.refused.push(consumer),
       silences: { all: () => [], expiredEntries: () => [] },
       clock: {
         nowMs: () => clock.nowMs(),
@@ -125,7 +129,7 @@ class World {
     return ((await this.scheduler.runUntilSettled(service.view('alerts', query))) as unknown[]).length;
   }
 
-  post(service: AlertService): Promise<void> {
+  post(service: AlertService): Promise<unknown> {
     return this.scheduler.runUntilSettled(service.post([{ labels: { alertname: 'a' } }]));
   }
 }
@@ -147,7 +151,7 @@ for (const [title, isFiring, electsAgain] of [
     const world = new World();
     const { scheduler } = world;
     const [a, b, c] = [world.node('a'), world.node('b'), world.node('c')];
-    const post = (service: AlertService, fires: boolean, note: string): Promise<void> => {
+    const post = (service: AlertService, fires: boolean, note: string): Promise<unknown> => {
       const endsAt = fires ? undefined : new Date(scheduler.clock.nowMs() - 1).toISOString();
       const alerts = [{ labels: { alertname: 'a' }, annotations: { note }, endsAt }];
       return scheduler.runUntilSettled(service.post(alerts));
@@ -442,4 +446,16 @@ test('an invalid alert is not retried', async () => {
     code: 'bad_alerts',
   });
   assert.ok(world.scheduler.clock.monotonicMs() - startedMs < 200);
+});
+
+test("the leader's reply tells a rule on any node how many of its alerts had no room, and the leader lists those of others", async () => {
+  const world = Object.assign(new World(), { alertBytesMax: 1 });
+  const [a, b] = [world.node('a'), world.node('b')];
+  world.elect('a');
+  const alerts = ['x', 'y'].map((alertname) => ({ labels: { alertname } }));
+  for (const service of [a, b])
+    assert.equal(await world.scheduler.runUntilSettled(service.post(alerts, { shard: 0, epoch: 1 })), 2);
+  assert.deepEqual(world.refused, []);
+  await world.scheduler.runUntilSettled(b.post(alerts));
+  assert.deepEqual(world.refused, ['x', 'y']);
 });

@@ -145,7 +145,7 @@ export class AlertService {
       sendOutcome: (outcome) => this.#askNotifier((replyTo) => ({ type: 'told', outcome, replyTo })),
       sendLate: (sends) => this.#askNotifier((replyTo) => ({ type: 'sentLate', sends, replyTo })),
       sendAlerts: (alerts, consumer) =>
-        this.#askNotifier((replyTo) => ({
+        this.#askNotifier<number | undefined>((replyTo) => ({
           type: 'alerts',
           alerts,
           holder: consumer,
@@ -425,9 +425,9 @@ export class AlertService {
 
   /**
    * Posts alerts to the leader. Rejects if no dispatcher accepted them, or with `bad_alerts` if some are
-   * malformed.
+   * malformed. With a rule group's fence, resolves with the number of alerts for which the leader had no room.
    */
-  async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<void> {
+  async post(alerts: unknown, fence?: ShardFence, consumer?: string): Promise<number | undefined> {
     const isConfigured = this.#dispatching !== undefined;
     if (!isConfigured && (this.notifier === undefined || this.notifier === this.#deps.cluster.nodeId)) return;
     // Without a configuration this node does not retry, so it gives a new leader's dispatcher the time to start.
@@ -435,13 +435,15 @@ export class AlertService {
     if (!isConfigured && startsInMs > 0) await delay(this.#deps.clock, Math.ceil(startsInMs));
     const leader = this.#deps.cluster.raft.leader();
     try {
-      await this.#withNotifier(async (ask) => {
+      const refused = await this.#withNotifier(async (ask) => {
         const ticket = this.#needsTicket
           ? await ask<Ticket>((replyTo) => ({ type: 'ticket', replyTo }))
           : undefined;
-        await ask<void>((replyTo) => ({ type: 'alerts', alerts, fence, holder: consumer, ticket, replyTo }));
+        const post = { alerts, fence, holder: consumer, ticket, reportsFull: fence !== undefined };
+        return ask<number | undefined>((replyTo) => ({ type: 'alerts', ...post, replyTo }));
       }, isConfigured);
       this.silentLeader.clear();
+      return refused;
     } catch (error) {
       // The leader has no Alertmanager configuration either, so there is nothing to notify.
       if (!isConfigured && isLeaderless(error)) return;

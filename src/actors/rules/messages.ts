@@ -78,7 +78,7 @@ type Alerts = { alerts: readonly PostedAlert[]; fence: ShardFence; consumer: str
 /** Takes namespaces. */
 export const loadStateCall: LocalCall<readonly string[], KeyedEntry[]> = localCall('loadRuleState', slow);
 export const commitStateCall: LocalCall<Updates, void> = localCall('commitRuleState', slow);
-export const postAlertsCall: LocalCall<Alerts, void> = localCall('postAlerts', slow);
+export const postAlertsCall: LocalCall<Alerts, number | undefined> = localCall('postAlerts', slow);
 /** Returns undefined if the shard table may be out of date. */
 export const confirmTableCall: LocalCall<void, ConfirmedTable | undefined> = localCall('confirmTable', slow);
 /** The series of these metrics that any node refuses, and the targets whose scrapes any node skips. */

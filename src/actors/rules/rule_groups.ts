@@ -6,7 +6,6 @@ import {
   createRuleMetrics,
   familyOf,
   type GroupListing,
-  type PostedAlert,
   RuleGroup,
   type RuleGroupConfig,
   type RuleGroupDeps,
@@ -25,14 +24,20 @@ import {
   type RuleStateDeps,
   RuleStateKeys,
 } from '../../alerts/state/index.ts';
-import type { ShardFence } from '../../cluster/index.ts';
 import {
   type GroupOutput,
   ruleWriters,
   type Staleness,
   type WriterLease,
 } from '../../collect/staleness/index.ts';
-import { type Clock, CodedError, type Logger, Problems, type Registry } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  type Logger,
+  Problems,
+  type Registry,
+  refusalReporter,
+} from '../../lib/base/index.ts';
 import { type CallHandlers, callThread, type Thread } from '../../lib/calls/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
@@ -196,10 +201,11 @@ export class RuleGroups {
   }
 
   #actorDeps(slot: Slot): RuleGroupActorDeps {
-    const { sources, clock, log, reportGap } = this.#deps;
+    const { sources, support, clock, log, reportGap } = this.#deps;
     const namesakes = (): PlacedGroup[] => this.#byFamily.get(familyOf(slot.group.config)) ?? [];
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(() => slot.shard, keys, this.#stateDeps());
+    const consumer = (): string | undefined => slot.group.config.confinement?.consumer;
     const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
       shared,
       clock,
@@ -212,7 +218,9 @@ export class RuleGroups {
         servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
       },
       expressionsOf: (metric) => this.#byRecord.get(metric)?.map(({ expr }) => expr) ?? [],
-      sendAlerts: (alerts) => this.#post(alerts, shared.fence, slot.group.config.confinement?.consumer),
+      sendAlerts: (alerts) =>
+        callThread(support, postAlertsCall, { alerts, fence: shared.fence, consumer: consumer() }),
+      onRefusal: refusalReporter(this.#deps),
     };
     const makeGroup = (): RuleGroup => {
       const { group, options } = slot;
@@ -246,10 +254,6 @@ export class RuleGroups {
       clock,
       log,
     };
-  }
-
-  #post(alerts: readonly PostedAlert[], fence: ShardFence, consumer: string | undefined): Promise<void> {
-    return callThread(this.#deps.support, postAlertsCall, { alerts, fence, consumer });
   }
 
   async #views(hasAlerts: boolean): Promise<Iterable<ViewPart>> {

@@ -31,7 +31,7 @@ export interface RuleSupportDeps {
     alerts: readonly PostedAlert[],
     fence: ShardFence,
     consumer?: string,
-  ) => Promise<void>;
+  ) => Promise<number | undefined>;
   readonly logQuery: (record: QueryRecord) => void;
 }
 

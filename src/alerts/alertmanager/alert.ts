@@ -14,6 +14,8 @@ export interface StoredAlert {
   readonly generatorUrl: string;
   /** Its rule is new, so the incident may have begun before `startsAtMs`. */
   readonly mayBeOlder?: true;
+  /** Its rule has too many alerts for Raft, and sends them again to a new leader. */
+  readonly isUnreplicated?: true;
   /** The user or tenant that posted it. */
   readonly consumer?: string | undefined;
   /** The position of its last report in this dispatcher's order of posts. Absent if restored or handed off. */

@@ -193,7 +193,7 @@ export class Dispatcher {
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
     switch (event.kind) {
       case 'alerts':
-        return this.#receive(event.alerts, nowMs);
+        return this.#receive(event.alerts, nowMs, event.onFull);
       case 'tick':
         return this.#tick(nowMs);
       case 'config':
@@ -227,7 +227,7 @@ export class Dispatcher {
     }
   }
 
-  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
+  #receive(reports: readonly StoredAlert[], nowMs: number, onFull?: () => void): DispatcherEffect[] {
     const { metrics } = this.#options;
     const alerts: StoredAlert[] = [];
     const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
@@ -241,9 +241,8 @@ export class Dispatcher {
       if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
-        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', sourceOf(report));
-        const fields = { limit, alert: report.labels.get('alertname') };
-        if (effects.length === 1) effects.push(warning('alert refused: too many alerts', fields));
+        if (limit === 'total' && onFull) onFull();
+        else this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', sourceOf(report));
       }
     }
     return [...removals, ...effects];

@@ -4,7 +4,6 @@
  */
 import type { Labels } from '../../lib/model/index.ts';
 
-const encoder = new TextEncoder();
 const separator = 0xff;
 const primeLow = 0x1b3;
 const offsetHigh = 0xcbf29ce4;
@@ -12,19 +11,16 @@ const offsetLow = 0x84222325;
 
 /** 16 hexadecimal digits. */
 export function fingerprint(labels: Labels): string {
-  let high = offsetHigh;
-  let low = offsetLow;
-  const add = (byte: number): void => {
-    low = (low ^ byte) >>> 0;
-    const product = low * primeLow;
-    high = (Math.imul(high, primeLow) + Math.floor(product / 0x1_0000_0000) + (low << 8)) >>> 0;
-    low = product % 0x1_0000_0000;
-  };
+  let [high, low] = [offsetHigh | 0, offsetLow | 0];
   for (const text of labels.flat) {
-    let at = 0;
-    for (; at < text.length && text.charCodeAt(at) < 0x80; at++) add(text.charCodeAt(at));
-    if (at < text.length) for (const byte of encoder.encode(text.slice(at))) add(byte);
-    add(separator);
+    // One character for each byte of UTF-8, as ASCII has already.
+    const bytes = Buffer.byteLength(text) === text.length ? text : Buffer.from(text).toString('latin1');
+    for (let at = 0; at <= bytes.length; at++) {
+      low ^= at < bytes.length ? bytes.charCodeAt(at) : separator;
+      const carry = ((low >>> 16) * primeLow + (((low & 0xffff) * primeLow) >>> 16)) >>> 16;
+      high = (Math.imul(high, primeLow) + carry + (low << 8)) | 0;
+      low = Math.imul(low, primeLow);
+    }
   }
-  return high.toString(16).padStart(8, '0') + low.toString(16).padStart(8, '0');
+  return (high >>> 0).toString(16).padStart(8, '0') + (low >>> 0).toString(16).padStart(8, '0');
 }

@@ -1,4 +1,5 @@
 /** Reports of alerts as they are posted (`POST /api/v2/alerts`): validated, with times filled in. */
+import { rememberLast } from '../../lib/base/index.ts';
 import { isValidLabelName, Labels, parseRfc3339 } from '../../lib/model/index.ts';
 import type { StoredAlert } from './alert.ts';
 import { BadAlertError } from './errors.ts';
@@ -35,15 +36,19 @@ export function parseTime(value: unknown, what: string): number | undefined {
   return new Date(timeMs).getUTCFullYear() <= 1 ? undefined : timeMs;
 }
 
+/** The alerts of a storm share their times. */
+const parseStart = rememberLast((value: unknown) => parseTime(value, 'startsAt'));
+const parseEnd = rememberLast((value: unknown) => parseTime(value, 'endsAt'));
+
 function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): StoredAlert {
   if (typeof value !== 'object' || value === null) throw new BadAlertError('an alert must be an object');
   const posted = value as Readonly<Record<string, unknown>>;
   const labels = Labels.fromPairs(textRecord(posted['labels'], 'labels'));
   if (labels.size === 0) throw new BadAlertError('at least one label pair required');
-  let givenEndMs = parseTime(posted['endsAt'], 'endsAt');
+  let givenEndMs = parseEnd(posted['endsAt']);
   // Nodes follow a step of the clock at different moments, so a rule's node may be far behind this one.
   if (posted['isFiring'] === true && givenEndMs !== undefined && givenEndMs <= nowMs) givenEndMs = undefined;
-  const startsAtMs = parseTime(posted['startsAt'], 'startsAt') ?? givenEndMs ?? nowMs;
+  const startsAtMs = parseStart(posted['startsAt']) ?? givenEndMs ?? nowMs;
   const endsAtMs = givenEndMs ?? nowMs + resolveTimeoutMs;
   if (endsAtMs < startsAtMs) throw new BadAlertError('start time must be before end time');
   const generatorUrl = posted['generatorURL'];
@@ -57,6 +62,7 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
     timeout: givenEndMs === undefined,
     generatorUrl: typeof generatorUrl === 'string' ? generatorUrl : '',
     ...(posted['mayBeOlder'] === true && { mayBeOlder: true }),
+    ...(posted['isUnreplicated'] === true && { isUnreplicated: true }),
   };
 }
 

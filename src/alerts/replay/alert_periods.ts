@@ -4,7 +4,7 @@ import type { Labels } from '../../lib/model/index.ts';
 import {
   type Alert,
   type AlertingRule,
-  DuplicateAlertLabelsError,
+  DuplicateLabelsError,
   type EvaluationContext,
   pendingAlert,
   RuleLimitError,
@@ -71,7 +71,7 @@ export class AlertPeriods {
         tracked = await this.#track(sample, context, pace);
         await pace.pauseIfDue();
       }
-      if (tracked.step === step) throw new DuplicateAlertLabelsError();
+      if (tracked.step === step) throw new DuplicateLabelsError('alert');
       tracked.step = step;
       tracked.position = position;
       if (tracked.period === undefined) {

@@ -26,7 +26,12 @@ export interface Alert {
   isRestored?: boolean;
   /** Found by the rule's first evaluation, so it may already have been firing in another group. */
   mayBeOlder?: true;
+  /** It began in a storm of over `replicatedAlertsMax` results that has not ended, so Raft has no entry for it. */
+  isUnreplicated?: true | undefined;
 }
+
+/** Per rule. More would evict the state of other rules, and keep the control threads busy with Raft entries. */
+export const replicatedAlertsMax = 20_000;
 
 /** Estimated size of an alert's objects, its two samples and its saved state, excluding strings. */
 export const alertBytes = 2048;

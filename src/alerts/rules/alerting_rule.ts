@@ -27,11 +27,12 @@ import {
   alertBytes,
   needsSending,
   pendingAlert,
+  replicatedAlertsMax,
   resolvedRetentionMs,
 } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { AlertMemoryError, DuplicateAlertLabelsError, RuleLimitError } from './errors.ts';
+import { AlertMemoryError, DuplicateLabelsError, RuleLimitError } from './errors.ts';
 import { Hold, type HoldContext } from './hold.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { QueryFunc, QueryResponse, VectorSample } from './types.ts';
@@ -75,8 +76,7 @@ export interface EvaluationContext extends HoldContext {
 /** A label or annotation; a text that doesn't compile expands to its error, as any failing template does. */
 interface ExpandableText {
   readonly name: string;
-  readonly template: CompiledTemplate | undefined;
-  readonly compileError: string;
+  readonly template: CompiledTemplate | { readonly error: string };
 }
 
 type Expand = (text: ExpandableText) => Promise<string>;
@@ -91,19 +91,11 @@ function replayedCharge(): ReadBudget['charge'] {
 }
 
 function compileText(rule: string, name: string, text: string): ExpandableText {
-  const templateName = `__alert_${rule}`;
+  const options = { name: `__alert_${rule}`, variables: templateVariables };
   try {
-    const template = compileTemplate(text, prometheusFunctionsForCheck, {
-      name: templateName,
-      variables: templateVariables,
-    });
-    return { name, template, compileError: '' };
+    return { name, template: compileTemplate(text, prometheusFunctionsForCheck, options) };
   } catch (error) {
-    return {
-      name,
-      template: undefined,
-      compileError: `error parsing template ${templateName}: ${errorText(error)}`,
-    };
+    return { name, template: { error: `error parsing template ${options.name}: ${errorText(error)}` } };
   }
 }
 
@@ -128,6 +120,7 @@ export class AlertingRule {
   readonly #labelTexts: readonly ExpandableText[];
   readonly #annotationTexts: readonly ExpandableText[];
   #active = new Map<string, Alert>();
+  #lastFound = 0;
 
   constructor(options: AlertingRuleOptions) {
     const { config } = options;
@@ -200,6 +193,7 @@ export class AlertingRule {
     await forEachPaced(found, context, ([key, alert]) => this.#merge(key, alert));
     this.inheritedActiveAtMs = undefined;
     this.isNew = false;
+    this.#lastFound = found.size;
     const samples: VectorSample[] = [];
     let activeCount = 0;
     await forEachPaced(this.#active, context, ([key, alert]) => {
@@ -219,6 +213,7 @@ export class AlertingRule {
     if (known !== undefined && known.state !== 'inactive') {
       known.value = found.value;
       known.annotations = found.annotations;
+      known.isUnreplicated &&= found.isUnreplicated;
       if (known.heldSinceMs !== undefined) known.heldSinceMs = undefined;
       if (known.awaitedUntilMs !== undefined)
         Object.assign(known, { awaitedUntilMs: undefined, isRestored: false });
@@ -247,12 +242,15 @@ export class AlertingRule {
     };
     // All at once, so that a rule that cannot fit fails before it has spent any time on templates.
     reserve(vector.length * alertBytes);
+    // With the result before it, so that a storm's last wave does not fill the replicated state either.
+    const isStorm = Math.max(vector.length, this.#lastFound) > replicatedAlertsMax;
     const functions = this.#functionsFor(context);
     await forEachPaced(vector, context, async (sample) => {
       const expand = this.#expander(sample, context, pace, reserve, functions);
       const alert = pendingAlert(await this.#labels(sample, expand), sample.value, context.timeMs);
-      if (found.has(alert.labels.key())) throw new DuplicateAlertLabelsError();
+      if (found.has(alert.labels.key())) throw new DuplicateLabelsError('alert');
       alert.annotations = await this.#annotations(expand);
+      if (isStorm) alert.isUnreplicated = true;
       reserve(2 * alert.labels.key().length);
       found.set(alert.labels.key(), alert);
     });
@@ -318,24 +316,19 @@ export class AlertingRule {
       externalURL: externalUrl,
       value: sample.value,
     };
-    const expand: Expand = async (text) => {
-      if (text.template === undefined) {
-        context.noteExpansion?.(false);
-        return `<error expanding template: ${text.compileError}>`;
-      }
-      try {
-        const expanded = await text.template.execute(data, { variables, functions, signal: context.signal });
-        context.noteExpansion?.(true);
-        return expanded;
-      } catch (error) {
-        context.signal.throwIfAborted();
-        context.noteExpansion?.(false);
-        return `<error expanding template: error executing template ${text.template.name}: ${errorText(error)}>`;
-      }
-    };
-    return async (text) => {
+    return async ({ template }) => {
       await pace.pauseIfDue();
-      const expanded = await expand(text);
+      const outcome =
+        'error' in template
+          ? template
+          : await template
+              .execute(data, { variables, functions, signal: context.signal })
+              .catch((error: unknown) => {
+                context.signal.throwIfAborted();
+                return { error: `error executing template ${template.name}: ${errorText(error)}` };
+              });
+      context.noteExpansion?.(typeof outcome === 'string');
+      const expanded = typeof outcome === 'string' ? outcome : `<error expanding template: ${outcome.error}>`;
       charge(2 * expanded.length);
       return expanded;
     };

@@ -1,22 +1,10 @@
 import { CodedError } from '../../lib/base/index.ts';
 
-export class DuplicateAlertLabelsError extends CodedError {
-  override readonly name = 'DuplicateAlertLabelsError';
-  constructor() {
-    super(
-      'duplicate_alert_labels',
-      'vector contains metrics with the same labelset after applying alert labels',
-    );
-  }
-}
-
-export class DuplicateRecordingLabelsError extends CodedError {
-  override readonly name = 'DuplicateRecordingLabelsError';
-  constructor() {
-    super(
-      'duplicate_recording_labels',
-      'vector contains metrics with the same labelset after applying rule labels',
-    );
+export class DuplicateLabelsError extends CodedError {
+  override readonly name = 'DuplicateLabelsError';
+  constructor(of: 'alert' | 'rule') {
+    const message = `vector contains metrics with the same labelset after applying ${of} labels`;
+    super(of === 'alert' ? 'duplicate_alert_labels' : 'duplicate_recording_labels', message);
   }
 }
 

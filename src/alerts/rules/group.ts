@@ -4,7 +4,7 @@
  * the next slot and calls `evaluate`.
  */
 
-import { type Clock, errorText, type Logger, predecessors } from '../../lib/base/index.ts';
+import { type Clock, errorText, type Logger, type OnRefusal, predecessors } from '../../lib/base/index.ts';
 import type { KnownGap } from '../../lib/model/index.ts';
 import { isHeartbeat } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed, shiftAlert } from './alert.ts';
@@ -14,11 +14,11 @@ import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
 import { AlertMemoryError, PartialDataError, RuleSuspendedError } from './errors.ts';
 import { holdMaxMs } from './hold.ts';
-import { LargeRules, smallAlertsMax } from './large_rules.ts';
+import { hasHalved, LargeRules, smallAlertsMax } from './large_rules.ts';
 import { forgetGroup, type RuleMetrics } from './metrics.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { type MissingInputs, withMissingInputs } from './missing_inputs.ts';
-import { type OutgoingOptions, postedAlert } from './outgoing.ts';
+import { type OutgoingOptions, posterOf } from './outgoing.ts';
 import { type BatchDeps, metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { type RestoreOptions, restoreForState } from './restore.ts';
@@ -67,6 +67,7 @@ export interface RuleGroupDeps
    */
   readonly onStored?: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
   readonly sendAlerts: AlertSink;
+  readonly onRefusal?: OnRefusal;
   /** The reason why rules of this type lack recent samples although their queries are complete, if any. */
   readonly holdReason?: (type: Rule['type']) => string | undefined;
   /** Without it large rules do not take each other into account. */
@@ -291,7 +292,8 @@ export class RuleGroup {
     this.#evaluations++;
     if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
-    if (this.evaluationDurationMs <= this.schedule.intervalMs) this.#busySinceMs = undefined;
+    const isEnding = this.rules.some((rule) => this.#large.isRunning(rule) && !rule.status.isDeferred);
+    if (this.evaluationDurationMs <= this.schedule.intervalMs && !isEnding) this.#busySinceMs = undefined;
     const group = { rule_group: this.key };
     this.#deps.metrics?.lastSamples.set(group, samplesWritten);
     this.#deps.metrics?.groupDuration.observe(this.evaluationDurationMs / 1000);
@@ -327,24 +329,35 @@ export class RuleGroup {
     const { clock } = this.#deps;
     const { slotMs, signal, round } = step;
     const batched = await this.#batches?.take(index, slotMs - this.queryOffsetMs, signal, round);
-    if (this.#large.isRunning(rule)) return this.#defer(rule);
+    const isSlow = this.#large.isRunning(rule) || this.#large.isResting(rule);
+    if (isSlow && rule instanceof AlertingRule && (await this.#defers(rule, step))) return;
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     const wasFailing = rule.status.health === 'err';
     const run: RuleRun = { index, rule, wasFailing, startMs, samples: [], durationMs: 0 };
     const response = this.#query(index, rule, batched?.answer, step);
     const results = (await response.catch(() => undefined))?.vector.length ?? 0;
+    Object.assign(rule.status, { results, evaluatedResults: results, isDeferred: false });
     if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax)
       return this.#apply(run, response, step);
-    // A small result ends the storm, so it need not wait for the rest to end.
-    if (results <= smallAlertsMax || !this.#large.isResting(rule))
-      return this.#runLarge(rule, step, (own) => this.#apply(run, response, own));
-    this.#defer(rule);
-    return this.#runLarge(rule, step, async (own) => this.#renew(rule, own));
+    return this.#runLarge(rule, step, (own) => this.#apply(run, response, own));
   }
 
-  #defer(rule: Rule): void {
-    rule.status.isDeferred = true;
+  /** Whether the rule leaves this evaluation out. It only counts its results then, which the shards do at a fraction of the cost. */
+  async #defers(rule: AlertingRule, step: Step): Promise<boolean> {
+    const { slotMs, signal } = step;
+    const count = await this.#prepare(rule, slotMs, signal)
+      .then(() =>
+        this.#deps.query(`count(${rule.config.expr}\n)`, slotMs - this.queryOffsetMs, signal, this.config),
+      )
+      .catch(() => undefined);
+    const { status } = rule;
+    status.results = count?.vector[0]?.value ?? 0;
+    status.isDeferred = status.results > smallAlertsMax && !hasHalved(rule, status.evaluatedResults);
+    // The end of a storm need not wait for the end of the rest. While it waits for the last posts, the rule is only late.
+    if (!status.isDeferred && !this.#large.isRunning(rule)) return false;
     this.#deps.metrics?.deferred.inc({ rule_group: this.key });
+    if (!this.#large.isRunning(rule)) await this.#runLarge(rule, step, async (own) => this.#renew(rule, own));
+    return true;
   }
 
   /** Gives the work a step of its own, which may outlast the group's. */
@@ -388,7 +401,6 @@ export class RuleGroup {
     const { clock, metrics } = this.#deps;
     const { rule, startMs } = run;
     const { slotMs, signal } = step;
-    rule.status.isDeferred = false;
     rule.status.lastEvaluationMs = clock.nowMs() - Math.round(clock.monotonicMs() - startMs);
     metrics?.evaluations.inc({ rule_group: this.key });
     try {
@@ -559,18 +571,22 @@ export class RuleGroup {
 
   /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number, signal: AbortSignal): Promise<void> {
-    const { shared, clock } = this.#deps;
+    const { shared, clock, onRefusal } = this.#deps;
+    const [consumer, { evaluatedResults }] = [this.config.confinement?.consumer ?? rule.name, rule.status];
     if (due.length === 0 || shared?.isSuspended) return;
     // Relative to now: after a stalled evaluation, an end relative to the slot may be past and resolve the alert.
     const earliestEndMs = shared?.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
+    const hasEnded = (): boolean => signal.aborted || hasHalved(rule, evaluatedResults);
+    const toPosted = posterOf(rule.config.expr, this.#options.outgoing);
     try {
       for (let at = 0; at < due.length && !signal.aborted; at += alertsPerPostMax) {
         const alerts = due.slice(at, at + alertsPerPostMax);
         const posted = alerts.flatMap((alert) => {
           alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
-          return postedAlert(alert, rule.config.expr, this.#options.outgoing) ?? [];
+          return toPosted(alert) ?? [];
         });
-        if (posted.length > 0) await this.#deps.sendAlerts(posted);
+        const refused = posted.length > 0 && (await this.#deps.sendAlerts(posted));
+        if (refused) onRefusal?.('alerts', consumer, refused, hasEnded);
         for (const alert of alerts) alert.lastSentAtMs = slotMs;
       }
     } catch (error) {

@@ -1,5 +1,5 @@
 export type { Alert, AlertState } from './alert.ts';
-export { pendingAlert, resolvedRetentionMs } from './alert.ts';
+export { pendingAlert, replicatedAlertsMax, resolvedRetentionMs } from './alert.ts';
 export { AlertMemory } from './alert_memory.ts';
 export {
   AlertingRule,
@@ -21,8 +21,7 @@ export {
 } from './config.ts';
 export { type Confinement, confinementOf, confiner, readsOf } from './confinement.ts';
 export {
-  DuplicateAlertLabelsError,
-  DuplicateRecordingLabelsError,
+  DuplicateLabelsError,
   PartialDataError,
   PartialWriteError,
   ResultsRefusedError,

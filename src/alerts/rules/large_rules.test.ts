@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { delay, Registry } from '../../lib/base/index.ts';
+import { delay, Problems, Registry, refusalReporter, silentLogger } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { AlertMemory } from './alert_memory.ts';
 import type { RuleGroup, RuleGroupDeps } from './group.ts';
@@ -61,7 +61,7 @@ class Storm {
       ruleConfig({ alert: 'Storm', expr: 'many', labels: { size: '{{ $value }}' } }),
       ruleConfig({ alert: 'Small', expr: 'one', labels: { size: '{{ $value }}' } }),
     ];
-    const sendAlerts = async (alerts: readonly PostedAlert[]): Promise<void> => {
+    const sendAlerts = async (alerts: readonly PostedAlert[]): Promise<undefined> => {
       if (alerts[0]?.labels['alertname'] === 'Storm') await delay(clock, this.postMs);
       this.posted.push(...alerts);
     };
@@ -85,6 +85,7 @@ class Storm {
     for (let i = 0; i < intervals; i++) {
       const slotMs = this.clock.nowMs();
       this.world.answers.set('many', seriesOf(this.series, '', slotMs / intervalMs));
+      this.world.answers.set('count(many\n)', seriesOf(1, '', this.series));
       this.world.answers.set('one', seriesOf(1, '', slotMs / intervalMs));
       const evaluated = this.group.evaluate(slotMs, new AbortController().signal);
       await this.pass(intervalMs);
@@ -120,6 +121,51 @@ test('a rule whose alerts take longer than its interval rests and renews them, w
   storm.series = 1;
   await storm.run(1);
   assert.deepEqual([firingIn(storm.group), storm.status], [['0'], ''], 'a small result ends the rest');
+});
+
+test('a resting rule only counts its results, until they have halved', async () => {
+  const storm = Object.assign(new Storm(), { series: 8_000, postMs: 2_000 });
+  await storm.run(3);
+  storm.series = 4_001;
+  await storm.run(1);
+  const queries = storm.world.queried
+    .filter((text) => text.includes('many'))
+    .map((text) => text.split('@')[0]);
+  assert.deepEqual(queries, ['many', ...new Array(3).fill('count(many\n)')]);
+  assert.match(storm.status, /^rules_slow/);
+  storm.series = 4_000;
+  await storm.run(1);
+  assert.deepEqual([firingIn(storm.group).length, storm.status], [4_000, '']);
+});
+
+test('a rule that is still sending the end of a storm is reported once it is a minute late', async () => {
+  const storm = Object.assign(new Storm(), { postMs: 0 });
+  await storm.run(1);
+  Object.assign(storm, { series: 0, postMs: 40_000 });
+  await storm.run(6);
+  assert.equal(storm.status, '');
+  await storm.run(1);
+  assert.match(storm.status, /^rules_slow: Rule group/);
+  await storm.run(2);
+  assert.equal(storm.status, '');
+});
+
+test('the alerts that the leader refuses are listed for as long as their storm lasts', async () => {
+  const registry = new Registry();
+  const onRefusal = refusalReporter({ registry, clock: new VirtualClock(), log: silentLogger });
+  const storm = new Storm({ onRefusal, sendAlerts: async ({ length }) => (length > 100 ? 7 : 0) });
+  const listed = (): string =>
+    String(
+      Problems.of(registry)
+        .list()
+        .map(({ message }) => message),
+    );
+  await storm.run(1);
+  assert.equal(listed(), '"Storm" was refused at the limit of active alerts');
+  assert.match(await registry.metrics(), /^torchring_pool_refusals_total{pool="alerts"} 14$/m);
+  storm.series = 0;
+  await storm.run(1);
+  assert.equal(listed(), '');
 });
 
 test('a large rule that keeps up is evaluated at every interval', async () => {

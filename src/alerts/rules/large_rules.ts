@@ -13,6 +13,9 @@ const restFactor = 3;
 /** The default lookback, so that the rule's `ALERTS` stay visible. */
 const restMaxMs = 5 * 60_000;
 
+/** Whether a storm of so many results is ending. Each half costs half as much, so following it down costs one more evaluation at most. */
+export const hasHalved = ({ status }: Rule, results: number): boolean => status.results <= results / 2;
+
 export class LargeRules {
   readonly #clock: Clock;
   readonly #intervalMs: number;

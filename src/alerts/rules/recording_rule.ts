@@ -11,7 +11,7 @@ import {
 import { type EvaluationContext, responseOf } from './alerting_rule.ts';
 import type { RuleConfig, RuleGroupConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { DuplicateRecordingLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
+import { DuplicateLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
 
@@ -64,7 +64,7 @@ export class RecordingRule {
         histogram === undefined ? { labels: recorded, value } : { labels: recorded, value, histogram },
       );
     });
-    if (seen.size < samples.length) throw new DuplicateRecordingLabelsError();
+    if (seen.size < samples.length) throw new DuplicateLabelsError('rule');
     if (context.limit > 0 && samples.length > context.limit) {
       throw new RuleLimitError(context.limit, samples.length, 'series');
     }

@@ -11,6 +11,9 @@ export class RuleStatus {
   failures = 0;
   /** Its last evaluation was left out, because its alerts take too long. */
   isDeferred = false;
+  /** The sizes of its latest result, and of the last one that it did not leave out. */
+  results = 0;
+  evaluatedResults = 0;
 
   copyFrom(other: RuleStatus): void {
     Object.assign(this, other);

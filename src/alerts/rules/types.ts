@@ -67,12 +67,13 @@ export interface PostedAlert {
   readonly generatorURL: string;
   /** See Alert. For the built-in Alertmanager only. */
   readonly mayBeOlder?: true;
+  readonly isUnreplicated?: true;
   /** For the built-in Alertmanager: the alert fires even if `endsAt` has passed by the leader's clock. */
   readonly isFiring?: true;
 }
 
-/** Sends alerts to the notifier. Rejects if they were not accepted; they are then retried. */
-export type AlertSink = (alerts: readonly PostedAlert[]) => Promise<void>;
+/** Resolves with the number of alerts that the leader had no room for, if any. Rejects if they did not arrive; they are then retried. */
+export type AlertSink = (alerts: readonly PostedAlert[]) => Promise<number | undefined>;
 
 /** Raw samples, stale markers included: an instant query can't tell when a series' last sample was written. */
 export type SeriesReader = (

@@ -62,6 +62,14 @@ test("a user's alerts do not push another's out of the replicated state", () => 
   assert.equal(restored[0]?.consumer, 'bank');
 });
 
+test("the leader does not replicate a storm's alerts, but keeps the entries that it has up to date", () => {
+  const records = new AlertRecords();
+  const alerts = alertsOf('shop', 3);
+  records.updatesFor(alerts.slice(0, 1), [], 0);
+  const ended = alerts.map((alert): StoredAlert => ({ ...alert, isUnreplicated: true, endsAtMs: 1 }));
+  assert.equal(records.updatesFor(ended, [], 2).length, 1);
+});
+
 /** Two and a half waves, at about 275 bytes for an alert. */
 const alertBytesMax = 250 * 275;
 

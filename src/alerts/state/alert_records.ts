@@ -91,6 +91,7 @@ export class AlertRecords {
     const updates: EntryUpdate[] = [];
     for (const alert of alerts) {
       const saved = this.#saved.get(alert.fingerprint);
+      if (alert.isUnreplicated && saved === undefined) continue;
       const ending = endingOf(alert, saved, nowMs);
       if (!needsSaving(alert, ending, saved)) continue;
       this.#saved.set(alert.fingerprint, { alert, ending });

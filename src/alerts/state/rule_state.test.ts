@@ -4,11 +4,11 @@ import { consumerOfEntry, type KeyedEntry } from '../../cluster/index.ts';
 import { silentLogger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { type Alert, type AlertingRule, pendingAlert } from '../rules/index.ts';
-import { groupConfig, RuleWorld, ruleConfig } from '../rules/testing/world.ts';
+import { groupConfig, RuleWorld, ruleConfig, vector } from '../rules/testing/world.ts';
 import { ReplicatedRuleState } from './rule_state.ts';
 import { namespaceOf, RuleStateKeys } from './rule_state_keys.ts';
 
-const config = groupConfig([ruleConfig({ alert: 'Storm' }), ruleConfig({ alert: 'Small' })]);
+const config = groupConfig([ruleConfig({ alert: 'Storm', expr: 'many' }), ruleConfig({ alert: 'Small' })]);
 
 /** The group on a node that saves its alerts in `entries`. */
 async function started(entries: Map<string, KeyedEntry>, nowMs = 0) {
@@ -84,4 +84,22 @@ test('a storm saves its firing alerts before its resolved ones, and is evicted a
   await Promise.all([shared.save(storm), shared.save(small)]);
   assert.equal((await started(entries)).storm.alerts.filter(({ state }) => state === 'firing').length, 1_001);
   assert.equal(new Set([...entries.values()].map((entry) => consumerOfEntry('rule', entry))).size, 2);
+});
+
+test('the alerts that begin in a storm of over 20,000 are replicated only once it has passed', async () => {
+  const entries = new Map<string, KeyedEntry>();
+  const { world, group } = await started(entries);
+  const counts = [];
+  for (const [step, length] of [1, 20_001, 3, 3].entries()) {
+    world.answers.set('many', Array.from({ length }, (_, id) => vector([{ id: `${id}` }, 1])).flat());
+    await world.at(group, (step + 1) * 2 * minute);
+    const firing = world.sent.filter(({ isFiring }) => isFiring);
+    counts.push([entries.size, firing.filter(({ isUnreplicated }) => !isUnreplicated).length, firing.length]);
+  }
+  assert.deepEqual(counts, [
+    [1, 1, 1],
+    [1, 1, 20_001],
+    [1, 1, 3],
+    [3, 3, 3],
+  ]);
 });

@@ -10,6 +10,7 @@ import {
   type Alert,
   type AlertingRule,
   holdMaxMs,
+  replicatedAlertsMax,
   type SharedGroupState,
   smallAlertsMax,
 } from '../rules/index.ts';
@@ -17,8 +18,6 @@ import { inBatches } from './entry_queue.ts';
 import { putJson, readJson } from './replication.ts';
 import { digest, prefixOf, type RuleStateKeys } from './rule_state_keys.ts';
 
-/** Per rule. More would evict the state of other rules, and keep the control thread busy with Raft entries. */
-const savedAlertsMax = 20_000;
 /** Prometheus' default lifetime. With a short resend delay, a failover under load must not resolve alerts. */
 const failoverLifetimeMs = 4 * 60_000;
 /** Entries are rewritten daily, so only those of groups that no longer run expire. */
@@ -134,7 +133,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     const epoch = this.#deps.authority().epochs[this.#shard()] ?? 0;
     const keys = this.#keys;
     assert(keys !== undefined, 'alerting invariant violated: the rules are attached before a takeover');
-    const { load, clock } = this.#deps;
+    const [{ load }, nowMs] = [this.#deps, this.#deps.clock.nowMs()];
     const [entries, holds] = await Promise.all([load(keys.namespaces), load(keys.namespaces.map(holdKey))]);
     const stored = Map.groupBy(entries, ({ key }) => prefixOf(key));
     // Between consecutive epochs there was no other owner, so memory is at least as new as the saved state.
@@ -146,13 +145,11 @@ export class ReplicatedRuleState implements SharedGroupState {
     for (const prefix of keys.abandoned(prefixes)) this.#read(prefix, stored);
     for (const [i, [rule, prefix]] of [...this.#prefixes].entries()) {
       const alerts = this.#read(sources[i] ?? '', stored);
-      const hold = holds.find(
-        ({ key, expiresAtMs }) => key === holdKey(prefix) && expiresAtMs > clock.nowMs(),
-      );
+      const hold = holds.find(({ key, expiresAtMs }) => key === holdKey(prefix) && expiresAtMs > nowMs);
       this.#savedHolds.set(holdKey(prefix), hold && '');
       if (!isContinued) {
         rule.replaceAlerts(alerts);
-        rule.hold.resume(hold && readJson(hold), clock.nowMs());
+        rule.hold.resume(hold && readJson(hold), nowMs);
       }
       for (const alert of rule.alerts) alert.lastSentAtMs = undefined;
     }
@@ -173,16 +170,16 @@ export class ReplicatedRuleState implements SharedGroupState {
   async save(rule: AlertingRule): Promise<boolean> {
     const prefix = this.#prefixes.get(rule);
     if (prefix === undefined || this.mustTakeOver) return false;
-    const { alerts } = rule;
-    if (alerts.length <= savedAlertsMax) return this.#write(prefix, alerts);
-    const active = alerts.filter(({ state }) => state !== 'inactive');
-    if (active.length > savedAlertsMax && !this.#hasWarned)
+    const alerts = rule.alerts.filter(({ isUnreplicated }) => !isUnreplicated);
+    if (alerts.length < rule.alertCount && !this.#hasWarned)
       this.#deps.log.warn(
-        { rule: rule.name, alerts: active.length, limit: savedAlertsMax },
-        'Too many alerts to replicate; after a failover the others are restored from ALERTS_FOR_STATE',
+        { rule: rule.name, alerts: rule.alertCount, limit: replicatedAlertsMax },
+        'Too many alerts to replicate; after a failover the new ones are restored from ALERTS_FOR_STATE',
       );
-    this.#hasWarned ||= active.length > savedAlertsMax;
-    return this.#write(prefix, active.slice(0, savedAlertsMax));
+    this.#hasWarned ||= alerts.length < rule.alertCount;
+    const kept =
+      alerts.length > replicatedAlertsMax ? alerts.filter(({ state }) => state !== 'inactive') : alerts;
+    return this.#write(prefix, kept.slice(0, replicatedAlertsMax));
   }
 
   async saveHolds(): Promise<void> {
@@ -195,10 +192,8 @@ export class ReplicatedRuleState implements SharedGroupState {
       const signature = sinceMs === undefined ? undefined : `${sinceMs} ${Math.floor(nowMs / holdMaxMs)}`;
       if (signature === this.#savedHolds.get(key)) continue;
       this.#savedHolds.set(key, signature);
-      updates.set(
-        key,
-        signature ? putJson('rule', key, sinceMs, nowMs + 2 * holdMaxMs) : { space: 'rule', remove: key },
-      );
+      if (signature === undefined) updates.set(key, { space: 'rule', remove: key });
+      else updates.set(key, putJson('rule', key, sinceMs, nowMs + 2 * holdMaxMs));
     }
     if (!(await this.#commit([...updates.values()])))
       for (const key of updates.keys()) this.#savedHolds.set(key, '');

@@ -64,6 +64,7 @@ export { ProtobufCursor, Wire } from './protobuf_cursor.ts';
 export { type Random, seededRandom, shuffle, systemRandom } from './random.ts';
 export { ChargedBytes, type PageOptions, type ReadBudget, SortedPage } from './read_budget.ts';
 export { type Observations, poolQuantiles, RecentSummary } from './recent_summary.ts';
+export { rememberLast } from './remember_last.ts';
 export { repeat } from './repeat.ts';
 export { type Backoff, backoffMs, retry } from './retry.ts';
 export { hostOfServerName, serverNameOf } from './server_name.ts';

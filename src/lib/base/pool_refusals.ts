@@ -24,7 +24,8 @@ const poolTexts = {
 } as const;
 
 export type PoolName = keyof typeof poolTexts;
-export type OnRefusal = (pool: PoolName, consumer: string) => void;
+/** `hasEnded` is for a consumer that knows when it no longer needs the room, which ends the problem early. */
+export type OnRefusal = (pool: PoolName, consumer: string, count?: number, hasEnded?: () => boolean) => void;
 
 /** These fill only under load, and their refusals are listed only as long as that lasts. */
 const loadPools: readonly PoolName[] = [
@@ -60,22 +61,23 @@ function newReporter({ registry, clock, log }: Deps): OnRefusal {
     labelNames: ['pool'],
     registers: [registry],
   });
-  const untilMs = new Map<string, number>();
+  const lasts = new Map<string, () => boolean>();
   const listed = new FairPool<string>();
-  const isRecent = (message: string): boolean => (untilMs.get(message) ?? -1) > clock.monotonicMs();
+  const isRecent = (message: string): boolean => lasts.get(message)?.() === true;
   Problems.of(registry).watch(() =>
-    [...untilMs.keys()]
+    [...lasts.keys()]
       .filter(isRecent)
       .map((message): Problem => ({ code: 'pool_full', severity: 'warning', message })),
   );
-  return (pool, consumer) => {
-    counter.inc({ pool });
+  return (pool, consumer, count = 1, hasEnded?) => {
+    counter.inc({ pool }, count);
     const who =
       consumer === '' ? 'A source without a user or tenant' : JSON.stringify(consumer.slice(0, 200));
     const message = `${who} was refused at the limit of ${poolTexts[pool]}`;
     if (!isRecent(message)) log.warn({ pool, user: consumer }, message);
-    untilMs.set(message, clock.monotonicMs() + listedMs(pool));
+    const untilMs = clock.monotonicMs() + listedMs(pool);
+    lasts.set(message, () => clock.monotonicMs() < untilMs && hasEnded?.() !== true);
     listed.set(message, pool);
-    for (const evicted of listed.evictTo(listedMax)) untilMs.delete(evicted);
+    for (const evicted of listed.evictTo(listedMax)) lasts.delete(evicted);
   };
 }

@@ -33,7 +33,11 @@ import type { ClusterContext } from './context.ts';
 import { type TeamServices, wireTeams } from './teams.ts';
 
 /** Sends alerts to the built-in Alertmanager and the external ones. */
-type SendAlerts = (alerts: readonly PostedAlert[], fence?: ShardFence, consumer?: string) => Promise<void>;
+type SendAlerts = (
+  alerts: readonly PostedAlert[],
+  fence?: ShardFence,
+  consumer?: string,
+) => Promise<number | undefined>;
 
 export interface AlertingServices extends TeamServices {
   readonly sendAlerts: SendAlerts;

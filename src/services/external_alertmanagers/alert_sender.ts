@@ -186,7 +186,7 @@ export class AlertSender {
 
 /** Applies the section's `alert_relabel_configs`; undefined if they drop the alert. */
 function relabeled(
-  { mayBeOlder: _mayBeOlder, isFiring: _isFiring, ...alert }: PostedAlert,
+  { mayBeOlder: _mayBeOlder, isFiring: _isFiring, isUnreplicated: _isUnreplicated, ...alert }: PostedAlert,
   { alertRelabeler }: AlertReceiver,
 ): PostedAlert | undefined {
   const builder = new LabelsBuilder(Labels.fromRecord(alert.labels));

@@ -20,7 +20,7 @@ interface Deps {
   readonly status: Pick<ClusterStatus, 'view'>;
   /** Undefined until the node is configured. */
   readonly outgoing: () => OutgoingOptions | undefined;
-  readonly send: (alerts: readonly PostedAlert[]) => Promise<void>;
+  readonly send: (alerts: readonly PostedAlert[]) => Promise<unknown>;
   readonly clock: Clock;
   readonly log: Logger;
 }

@@ -92,7 +92,7 @@ class TestRun {
           warnings: [],
         }),
         append: async (batch) => this.#storage.append(batch),
-        sendAlerts: () => Promise.resolve(),
+        sendAlerts: () => Promise.resolve(undefined),
         clock: systemClock,
         log: silentLogger,
       },

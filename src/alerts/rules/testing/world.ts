@@ -117,9 +117,9 @@ export class RuleWorld {
     return Promise.resolve();
   }
 
-  #sink(alerts: readonly PostedAlert[]): Promise<void> {
+  #sink(alerts: readonly PostedAlert[]): Promise<undefined> {
     if (this.sinkError !== undefined) return Promise.reject(this.sinkError);
     this.sent.push(...alerts);
-    return Promise.resolve();
+    return Promise.resolve(undefined);
   }
 }

@@ -20,7 +20,7 @@ function rolesIn({ nodes }: VirtualCluster): [leader: VirtualNode, follower: Vir
   return [nodes.find(leads) as VirtualNode, nodes.find((node) => !leads(node)) as VirtualNode];
 }
 
-function post(node: VirtualNode): Promise<void> {
+function post(node: VirtualNode): Promise<unknown> {
   return node.use(({ alerts }) => alerts.post([{ labels: { alertname: 'A' } }]));
 }
 

@@ -123,11 +123,7 @@ for (const stalled of ['one node', 'the only node'])
       );
       const ofRule = (): string[] =>
         scene.sent.flatMap(({ alerts, intent }) =>
-          alerts[0]?.labels['alertname'] === 'Hot'
-            ? intent.firing.length > 0
-              ? 'fires'
-              : 'resolved'
-            : [],
+          alerts[0]?.labels['alertname'] === 'Hot' ? (intent.firing.length > 0 ? 'fires' : 'resolved') : [],
         );
       await cluster.splitShards();
       cluster.targets.expose = () => 'heat 0\n';
