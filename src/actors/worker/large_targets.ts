@@ -1,7 +1,13 @@
 /** Finds a target that makes its shard much larger than the others, and the labels that would spread its series. */
-import { withoutAlerts } from '../../collect/staleness/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
-import { compareBytes, type Labels, Matcher, MatchType, metadataLabels } from '../../lib/model/index.ts';
+import {
+  compareBytes,
+  type Labels,
+  Matcher,
+  MatchType,
+  metadataLabels,
+  withoutAlerts,
+} from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 
 /** A smaller target costs more to spread than it unbalances. */

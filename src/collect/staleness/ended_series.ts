@@ -17,8 +17,8 @@ import {
   setStaleNaN,
   type WriteBatch,
   WriteBatchBuilder,
+  withoutAlerts,
 } from '../../lib/model/index.ts';
-import { withoutAlerts } from './rule_writers.ts';
 import {
   heartbeatName,
   isOnSchedule,

@@ -1,20 +1,13 @@
 /** The writers of rule groups: one for each name that a group records or alerts under. */
 import {
+  alertSeriesNames,
   type KnownGap,
   type Labels,
-  Matcher,
-  MatchType,
   metricNameLabel,
   type SeriesScope,
   scopeTest,
 } from '../../lib/model/index.ts';
 import { isOnSchedule, type RuleWriter, type Selector, selectorOf, writerId } from './writer.ts';
-
-const alertSeriesNames = ['ALERTS', 'ALERTS_FOR_STATE'];
-/** Alerts carry their target's labels, and in a storm far outnumber its own series. */
-export const withoutAlerts: readonly Matcher[] = alertSeriesNames.map((name) =>
-  Matcher.create(MatchType.NotEqual, metricNameLabel, name),
-);
 
 /** One rule of a group. */
 export interface RuleOutput {

@@ -63,6 +63,7 @@ export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
 export { readRow, sampleFlags, skipRow } from './histogram/row_codec.ts';
 export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
+export { alertSeriesNames, withoutAlerts } from './labels/alert_series.ts';
 export { exemplarLabels, isExemplarTooLong } from './labels/exemplar_labels.ts';
 export { fromFlat, type LabelsFlat } from './labels/flat_labels.ts';
 export {
