@@ -6,7 +6,7 @@
  */
 
 import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../../lib/model/index.ts';
-import { type Fingerprinter, fingerprintBytes, fingerprintedSeries, skipLabels } from './fingerprints.ts';
+import { type Fingerprinter, fingerprintBytes } from './fingerprints/fingerprinter.ts';
 import { knownFields } from './known_fields.ts';
 import { noRequest, ProtoReader } from './proto_reader.ts';
 import { readExemplar, readMetadata } from './read_extras.ts';
@@ -18,6 +18,7 @@ import {
   sortedLabels,
   WriteAssembly,
 } from './write_assembly.ts';
+import { fingerprintedSeries, requestMetadata, requestSeries, seriesLabel, skipLabels } from './write_fields.ts';
 import type { Admit } from './write_rules.ts';
 
 export interface RemoteWriteOptions extends AssemblyOptions {
@@ -30,9 +31,6 @@ export interface RemoteWriteOptions extends AssemblyOptions {
 }
 
 // Tags of the fields that are read: number * 8 + wire type.
-const requestSeries = 0x0a;
-const requestMetadata = 0x1a;
-const seriesLabel = 0x0a;
 const seriesSample = 0x12;
 const seriesExemplar = 0x1a;
 const seriesHistogram = 0x22;

@@ -17,7 +17,8 @@ import {
   type RosterOwner,
   type SeriesPlacement,
 } from '../../lib/model/index.ts';
-import { type Fingerprinter, FingerprintTable } from './fingerprints.ts';
+import { FingerprintTable } from './fingerprints/fingerprint_table.ts';
+import type { Fingerprinter } from './fingerprints/fingerprinter.ts';
 
 const columnSizeMin = 256;
 /** A series that no request has named while the timestamps advanced this far has ended. */

@@ -1,14 +1,11 @@
 /** Cuts a remote write 1.0 request. Of most series it only finds `job` and `instance`. */
 import { knownFields } from '../known_fields.ts';
 import { ProtoReader } from '../proto_reader.ts';
+import { requestMetadata, requestSeries, seriesLabel } from '../write_fields.ts';
 import { ownPart, type PartChoice, PartRanges, type Parts } from './parts.ts';
 import { SentLabels } from './sent_labels.ts';
 
-// Tags: number * 8 + wire type.
-const requestSeries = 0x0a;
-const requestMetadata = 0x1a;
-const seriesLabel = 0x0a;
-/** Its tag and length, and those of its name, and the name. */
+/** A label's tag and length, and those of its name, and the name. */
 const labelBytesMin = 5;
 
 /** Throws RemoteRequestError: `message_malformed`. */

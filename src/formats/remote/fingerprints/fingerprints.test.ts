@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { RemoteWriteDecoder } from './decode_write.ts';
-import { Fingerprinter, withFingerprints } from './fingerprints.ts';
-import { uncompressWrite } from './snappy.ts';
-import { pushedBody } from './testing/pushed_bodies.ts';
-import type { DecodedRemoteWrite } from './write_assembly.ts';
+import { RemoteWriteDecoder } from '../decode_write.ts';
+import { uncompressWrite } from '../snappy.ts';
+import { pushedBody } from '../testing/pushed_bodies.ts';
+import type { DecodedRemoteWrite } from '../write_assembly.ts';
+
+import { withFingerprints } from './fingerprinted_part.ts';
+import { Fingerprinter } from './fingerprinter.ts';
 
 const key = Uint8Array.from({ length: 16 }, (_, at) => at);
 const fingerprinter = new Fingerprinter(key);
