@@ -7,6 +7,7 @@ import { isBuiltin } from 'node:module';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
+import { restoreConstants } from './constants.mjs';
 import { directImports } from './direct_imports.mjs';
 import { installedPackages, nativePackages, packagesOf, requiredPackages } from './packages.mjs';
 
@@ -23,7 +24,7 @@ async function bundle(name) {
   const inputs = new Map();
   // npm rewrites this file whenever it changes a package.
   recordInput(join(root, 'node_modules/.package-lock.json'), inputs);
-  for (const file of ['bundle.mjs', 'direct_imports.mjs', 'packages.mjs'])
+  for (const file of ['bundle.mjs', 'constants.mjs', 'direct_imports.mjs', 'packages.mjs'])
     recordInput(join(root, 'build', file), inputs);
   const { metafile } = await build({
     absWorkingDir: root,
@@ -55,6 +56,9 @@ async function bundle(name) {
         `${entryPoint} is imported lazily by a relative path, and would lose its named exports`,
       );
   }
+  for (const file of Object.keys(metafile.outputs))
+    if (file.endsWith('.mjs'))
+      restoreConstants(join(root, file), (path) => path.endsWith('.ts') && !isDependency(path));
   writeFileSync(join(root, 'dist', name, 'packages.json'), JSON.stringify(packagesOf(metafile)));
   return Array.from(inputs, ([path, state]) => [path, ...state]);
 }

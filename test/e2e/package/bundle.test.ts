@@ -82,6 +82,17 @@ test('libraries are bundled, and a CommonJS one keeps its named exports when it 
   assert.match(run(), /^inner bundled/);
 });
 
+test('the bundle keeps constants constant, and changes neither variables nor strings', () => {
+  write(
+    'src/cli/word.ts',
+    "const text = String(process.pid) && `; var x=true`;\nlet changed = '';\nchanged += text;\nexport const word: string = changed;\n",
+  );
+  assert.match(run(), /^; var x=true bundled/);
+  const directory = join(cache, builds()[0] as string);
+  const chunks = readdirSync(directory).filter((name) => name.endsWith('.mjs'));
+  assert.match(chunks.map((name) => readFileSync(join(directory, name), 'utf8')).join(''), /\bconst text=/);
+});
+
 test('a changed source rebuilds the bundle', () => {
   assert.match(run(), /^one bundled/);
   write('src/cli/word.ts', "export const word: string = 'two';\n");
@@ -94,7 +105,7 @@ test('modification times that an image has truncated to seconds are not a change
   const { inputs } = JSON.parse(readFileSync(join(cache, 'bundle.json'), 'utf8')) as {
     readonly inputs: readonly (readonly [path: string, size: number, changedMs: number])[];
   };
-  assert.equal(inputs.length, 8);
+  assert.equal(inputs.length, 9);
   for (const [path, , changedMs] of inputs)
     utimesSync(join(root, path), new Date(), Math.floor(changedMs / 1000));
   run();
