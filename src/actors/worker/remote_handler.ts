@@ -1,7 +1,7 @@
 /** A worker's handler for remote write, OTLP and remote read requests. */
 
 import { createRemoteWriteMetrics } from '../../formats/remote/index.ts';
-import type { Registry } from '../../lib/base/index.ts';
+import { freeBuffer, noteStreamed, type Registry } from '../../lib/base/index.ts';
 import { type LocalCall, localCall } from '../../lib/calls/index.ts';
 import { type ReadDeps, type ReadParts, RemoteReads } from '../../query/serving/index.ts';
 import { RemoteWrites, type RemoteWritesDeps } from '../../storage/ingest/index.ts';
@@ -37,7 +37,7 @@ export function handleRemoteCalls(deps: Deps): void {
   const metrics = createRemoteWriteMetrics(deps.registry);
   const writes = new RemoteWrites({ ...deps, metrics });
   const reads = new RemoteReads(deps);
-  calls.handle(writeCall, (request) => writes.write(request));
+  calls.handle(writeCall, (request) => writes.write(request).finally(() => freeBody(request.body)));
   calls.handle(otlpCall, (request) => writes.writeOtlp(request));
   calls.handle(federateCall, (spec, { signal }) => whenServing(() => reads.federate(spec, signal)), bodyOf);
   const start = async (spec: RemoteReadSpec & { id: number }, signal: AbortSignal) => {
@@ -51,6 +51,15 @@ export function handleRemoteCalls(deps: Deps): void {
     ({ bytes }) => bufferOf(bytes),
   );
   calls.handle(readEndCall, (id) => reads.end(id));
+}
+
+/** A write leaves about three times its body in other buffers, so this frees them at 24 MB, well before a full collection would. */
+const collectedShare = 1 / 4;
+
+/** A body has often waited long enough to need a full collection. */
+function freeBody(body: Uint8Array): void {
+  noteStreamed(body.length * collectedShare);
+  if (body.length === body.buffer.byteLength) freeBuffer(body);
 }
 
 const bufferOf = ({ buffer }: Uint8Array): ArrayBuffer[] =>

@@ -18,7 +18,13 @@ import {
   sortedLabels,
   WriteAssembly,
 } from './write_assembly.ts';
-import { fingerprintedSeries, requestMetadata, requestSeries, seriesLabel, skipLabels } from './write_fields.ts';
+import {
+  fingerprintedSeries,
+  requestMetadata,
+  requestSeries,
+  seriesLabel,
+  skipLabels,
+} from './write_fields.ts';
 import type { Admit } from './write_rules.ts';
 
 export interface RemoteWriteOptions extends AssemblyOptions {

@@ -40,6 +40,8 @@ export class KnownSeries implements RosterOwner {
   attachedBytes = 0;
   /** The series of all remembered requests. They count towards the budget too. */
   rosterSeries = 0;
+  /** Whether the current request may be remembered. */
+  remembersRoster = true;
   readonly #keys: PieceTable;
   /** Per spelling: its series. */
   #seriesOf: Int32Array = new Int32Array(columnSizeMin);
@@ -103,7 +105,7 @@ export class KnownSeries implements RosterOwner {
 
   labelSets(ids: Int32Array): LabelSets {
     const uncached = this.#uncached;
-    const isTransient = this.isFull || this.#labelSets.size > rosterSeriesMax;
+    const isTransient = !this.remembersRoster || this.isFull || this.#labelSets.size > rosterSeriesMax;
     const by = this.#placement;
     const shards = new Int32Array(ids.length);
     for (let i = 0; i < ids.length; i++) shards[i] = this.#shard[ids[i] as number] as number;

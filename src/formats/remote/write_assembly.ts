@@ -39,6 +39,11 @@ const requestObjectsMax = 500_000;
 const cacheBytesMax = 2 ** 31;
 /** The series of a request are remembered together. Senders whose requests never repeat fill this memory in vain. */
 const rostersMax = 256;
+/**
+ * Once that memory is full, only one in so many new requests replaces an old one. Each leaves tens of kilobytes to a full garbage
+ * collection.
+ */
+const requestsPerReplacement = 16;
 /** Batches that are being stored at a time and whose columns are used again. */
 const lentBatchesMax = 64;
 /** Shared by the decoders of a thread, so that its limit does not grow with their number. */
@@ -53,6 +58,8 @@ const sampleValue = 0x09;
 const sampleTimestamp = 0x10;
 /** A sample as nearly all are sent: field 2 of 16 bytes, the value, and a timestamp whose varint has six bytes (1971 to 2109). */
 const usualSample = { start: 0x091012, bytes: 18 } as const;
+/** The same with the value 0, which protobuf leaves out. */
+const zeroSample = { start: 0x100712, bytes: 9 } as const;
 
 /** What `write_relabel_configs` did to a request. */
 export interface Relabeled {
@@ -94,15 +101,25 @@ class SeriesMemory {
   readonly collisions: Collisions = new Collisions();
   /** By the first series of the request, the one used last at the end. */
   readonly rosters: Map<number, BatchRoster> = new Map();
+  /** The new requests that are still to be passed over. */
+  #skipsLeft = 0;
 
   constructor(seed: number, labelEnd: PieceEnd | undefined) {
     this.known = new KnownSeries(seed, labelEnd);
     this.roster = new RosterBuilder(this.known);
   }
 
-  remember(roster: BatchRoster): void {
+  finishRoster(): BatchRoster {
+    this.known.remembersRoster = this.#skipsLeft === 0;
+    const roster = this.roster.finish();
+    if (roster.series.isTransient === true) this.#skipsLeft = Math.max(0, this.#skipsLeft - 1);
+    else this.#remember(roster);
+    return roster;
+  }
+
+  #remember(roster: BatchRoster): void {
     const first = roster.ids[0];
-    if (first === undefined || roster.series.isTransient === true) return;
+    if (first === undefined) return;
     this.#forget(first);
     this.rosters.set(first, roster);
     this.known.rosterSeries += roster.ids.length;
@@ -111,6 +128,7 @@ class SeriesMemory {
     for (const oldest of this.rosters.keys()) {
       if (this.rosters.size <= rostersMax && this.known.rosterSeries <= seriesMax) break;
       this.#forget(oldest);
+      this.#skipsLeft = requestsPerReplacement - 1;
     }
   }
 
@@ -194,8 +212,7 @@ export class WriteAssembly {
 
   finish(startTimes?: Float64Array): DecodedRemoteWrite {
     const memory = this.#memory;
-    const roster = memory.roster.finish();
-    memory.remember(roster);
+    const roster = memory.finishRoster();
     this.#lastSeriesCount = roster.ids.length;
     const unmarked: WriteBatch = {
       series: roster.series,
@@ -292,22 +309,26 @@ export class WriteAssembly {
     this.#firstError ??= reason;
   }
 
-  /** Reads the fields at the cursor for as long as they are samples in the usual layout. */
+  /** Reads the fields at the cursor for as long as they are samples in the usual layouts. */
   readUsualSamples(reader: ProtoReader, end: number): void {
     const { view } = reader;
     const { columns } = this;
     let { at } = reader;
-    for (; at + usualSample.bytes <= end && columns.count < requestSamplesMax; at += usualSample.bytes) {
+    while (at + zeroSample.bytes <= end && columns.count < requestSamplesMax) {
+      const start = view.getInt32(at, true) & 0xffffff;
+      const isZero = start === zeroSample.start;
+      const next = at + (isZero ? zeroSample.bytes : usualSample.bytes);
+      if (next > end || !(isZero || start === usualSample.start)) break;
       // Each has three bytes of the varint, after the tag or after a byte that was already read.
-      const first = view.getInt32(at + 11, true);
-      const second = view.getInt32(at + 14, true);
+      const first = view.getInt32(next - 7, true);
+      const second = view.getInt32(next - 4, true);
       const isUsual =
-        (view.getInt32(at, true) & 0xffffff) === usualSample.start &&
-        (first & 0x808080ff) === (0x80808000 | sampleTimestamp) &&
-        (second & 0x80808000) === 0x808000;
+        (first & 0x808080ff) === (0x80808000 | sampleTimestamp) && (second & 0x80808000) === 0x808000;
       if (!isUsual) break;
       const place = columns.add(0, varintBits(second) * 2 ** 21 + varintBits(first));
-      columns.setWords(place, view.getInt32(at + 3, true), view.getInt32(at + 7, true));
+      if (isZero) columns.setWords(place, 0, 0);
+      else columns.setWords(place, view.getInt32(at + 3, true), view.getInt32(at + 7, true));
+      at = next;
     }
     reader.seek(at);
   }

@@ -54,6 +54,13 @@ export abstract class ProtobufCursor {
   window(end: number): number {
     const first = this.at < end ? (this.bytes[this.at] as number) : 0x80;
     if (first < 0x80 && this.at + first < end) return ++this.at + first;
+    // Most series and many labels have a length of two bytes.
+    const second = first >= 0x80 && this.at + 1 < end ? (this.bytes[this.at + 1] as number) : 0x80;
+    const twoByteEnd = this.at + 2 + (first & 0x7f) + (second << 7);
+    if (second < 0x80 && twoByteEnd <= end) {
+      this.at += 2;
+      return twoByteEnd;
+    }
     const length = this.unsigned(end);
     if (this.at + length > end) throw this.malformed('unexpected EOF');
     // A small integer, or V8 would hold every offset as a double.

@@ -12,7 +12,7 @@ export interface PartChoice {
   ofSeries(labels: SentLabels): number;
 }
 
-/** By the number of the part. The bytes are valid until the next request is cut. A single part is the request itself. */
+/** By the number of the part. The bytes are valid until the next request is cut, and may be those of the request itself. */
 export type Parts = ReadonlyMap<number, Uint8Array>;
 
 /** Up to this length, copying in a loop is faster than creating a view. */
@@ -33,16 +33,19 @@ export class PartRanges {
     else ranges.push(start, end);
   }
 
-  /** By default, a part is a copy of its ranges. */
-  finish(request: Uint8Array, write: typeof copyRanges = copyRanges): Parts {
+  /** By default, a part is its ranges, joined. */
+  finish(request: Uint8Array, write?: typeof copyRanges): Parts {
     const used = this.#ranges.flatMap((ranges, part) => (ranges === undefined ? [] : { part, ranges }));
     if (used.length <= 1) return new Map([[used[0]?.part ?? ownPart, request]]);
     const parts = new Map<number, Uint8Array>();
     writer.reset();
     for (const { part, ranges } of used) {
-      const start = writer.length;
-      write(writer, ranges, request);
-      parts.set(part, writer.written.subarray(start));
+      if (write === undefined && ranges.length === 2) parts.set(part, request.subarray(ranges[0], ranges[1]));
+      else {
+        const start = writer.length;
+        (write ?? copyRanges)(writer, ranges, request);
+        parts.set(part, writer.written.subarray(start));
+      }
     }
     if (writer.length > keptBytesMax) writer = new ProtoWriter();
     return parts;

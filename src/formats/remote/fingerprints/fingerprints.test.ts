@@ -34,11 +34,14 @@ const contentOf = ({ batch, rejected }: DecodedRemoteWrite) => [
 test('a fingerprint is SipHash-1-3, and depends on the key, the length and every bit', () => {
   // From `openssl mac -macopt hexkey:000102030405060708090a0b0c0d0e0f -macopt c-rounds:1 -macopt d-rounds:3 SIPHASH`.
   assert.deepEqual(
-    ['', 'abcdefgh', 'abcdefghijklmnopqrstuvw'].map((text) => fingerprintOf(new TextEncoder().encode(text))),
+    ['', 'abcdefgh', 'abcdefghijklmnopqrstuvw', 'abcdefghijklmnopqrstuvw'.repeat(4)].map((text) =>
+      fingerprintOf(new TextEncoder().encode(text)),
+    ),
     [
       'e77ebcb22788a5befd62db6add303001',
       '73a0265a47fcbd46c8ab9f0f5a33952d',
       '80120e9c3bbc931bf8cca5f8453d4d5e',
+      '7387aea4347a1d5193667ad250dc7db9',
     ],
   );
   const all = [fingerprintOf(new Uint8Array(0), new Fingerprinter(new Uint8Array(16)))];
