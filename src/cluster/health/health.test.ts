@@ -172,11 +172,17 @@ test('an owner that may be the slow one removes no follower for 10 s', () => {
   for (const doubtful of [
     removal('a', 'b', { wal: 2_000 }),
     { ...removal('a', 'b'), reachesOthers: false },
+    // Its links lose packets, and the one echo to the third node got through.
+    removal('a', 'b', { b: 900, c: 900 }),
   ]) {
     const removals = new Removals();
     const answers = Array.from({ length: 11 }, (_, second) => removals.allows(doubtful, second * 1_000));
     assert.equal(answers.indexOf(true), 10);
   }
+});
+
+test('an owner whose other links are fast removes a late follower at once', () => {
+  assert.equal(new Removals().allows(removal('a', 'b', { b: 900 }), 0), true);
 });
 
 test('when a flood begins, a follower gets 3 s to report it, and then 10 s', () => {

@@ -47,7 +47,7 @@ export class Removals {
     const mayBeBusy =
       isBusy(followerReport, nowMs) ||
       (nowMs - firstMs < loadShowsWithinMs && [...reports.values()].some((report) => isBusy(report, nowMs)));
-    const isSlower = (['wal', 'worker'] as const).some(
+    const isSlower = (['wal', 'worker', 'link'] as const).some(
       (kind) =>
         (waitOf(owner, kind) ?? 0) >
         Math.max(slowMs[kind], (followerReport && waitOf(followerReport, kind)) ?? 0),
