@@ -47,6 +47,8 @@ const recoveryMs = 15_000;
 const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
 /** These say what the load's own job and rules have lost, which stays true. `ofOthers` shows that they lost it alone. */
 const pastLoss = /^(series_refused:|gap_recorded: .*(were not scraped|rule results are missing))/;
+/** Series that have filled the memory stay in it for six minutes, and the status must say so. */
+const pastLossAndItsMemory = new RegExp(`${pastLoss.source}|^memory_pressure:`);
 const ofOthers =
   'count_over_time(up{job="targets"}[10m]) or count_over_time(ALERTS{alertname!~"Storm.*"}[10m])';
 const disruption = /Removed a lagging replica|demot|worker crashed/i;
@@ -98,19 +100,20 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     if (load.kind === 'writes') yield rateFigure(load, done / seconds, curve);
     for (const [code, value] of Object.entries(responses))
       yield { figure: `status ${code}`, value, unit: 'requests' };
+    yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
+    yield* requestFigures(await requests);
+    yield* pageFigures(outside, await incident);
+    const expected = row === 'labels' ? pastLossAndItsMemory : pastLoss;
+    if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status, expected);
+    // The staleness markers of removed targets are only due now.
+    if (size > 0 && (load.kind === 'growth' || row === 'labels')) yield* aftermathFigures(nodes, expected);
     yield {
       figure: 'peak memory',
       value: Math.round((100 * programs.peakBytes) / limitBytes),
       unit: '%',
       max: 99,
     };
-    yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
-    yield* requestFigures(await requests);
-    yield* pageFigures(outside, await incident);
     if (size === 0) return;
-    yield* statusFigures(nodes, disruptedBefore, await status);
-    // The staleness markers of removed targets are only due now.
-    if (load.kind === 'growth') yield* aftermathFigures(nodes);
     yield {
       figure: 'warnings for the small targets and rules afterwards',
       value:
@@ -180,8 +183,9 @@ async function* statusFigures(
   nodes: readonly TestNode[],
   disruptedBefore: number,
   during: readonly string[],
+  expected: RegExp,
 ): AsyncGenerator<Figure> {
-  const after = await problems(nodes, pastLoss);
+  const after = await problems(nodes, expected);
   yield {
     figure: 'elections, demotions, evictions',
     value: (await disruptions(nodes)) - disruptedBefore,
@@ -192,7 +196,7 @@ async function* statusFigures(
   yield { figure: 'problems 15 s later', value: after.length, unit: after.join('; '), max: 0 };
 }
 
-async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Figure> {
+async function* aftermathFigures(nodes: readonly TestNode[], expected: RegExp): AsyncGenerator<Figure> {
   const urls = nodes.map(({ url }) => url);
   const requests = smallRequests(urls, targetCount, 20, false);
   await sleep(5_000);
@@ -209,7 +213,7 @@ async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Fig
     max: 0,
   };
   for (const one of requestFigures(await requests)) yield { ...one, figure: `afterwards, ${one.figure}` };
-  const left = await problems(nodes, pastLoss);
+  const left = await problems(nodes, expected);
   yield { figure: 'problems 35 s later', value: left.length, unit: left.join('; '), max: 0 };
 }
 
