@@ -664,8 +664,7 @@ export class RuleGroup {
     const unchanged = predecessors(previous.rules, this.rules, (rule) =>
       JSON.stringify([rule.config, rule.labels.flat]),
     );
-    for (const [i, from] of unchanged.entries())
-      if (from !== undefined) this.rules[i]?.status.copyFrom(from.status);
+    for (const [i, { status }] of this.rules.entries()) Object.assign(status, unchanged[i]?.status);
     if (previous.schedule.intervalMs === this.schedule.intervalMs) this.#lastSlotMs = previous.#lastSlotMs;
   }
 }

@@ -117,7 +117,28 @@ test('a group that keeps overrunning its interval stops catching up', async () =
   const steps: number[] = [];
   for (const timeMs of [1000, 3000, 6000, 11_000, 18_000, 20_000])
     steps.push((await world.at(group, timeMs)).length);
-  assert.deepEqual(steps, [1, 2, 3, 5, 1, 1]);
+  assert.deepEqual(steps, [1, 2, 2, 3, 1, 1]);
+});
+
+test('catching up that is barely faster than the clock does not keep the alerts of its group late', async () => {
+  const world = new RuleWorld();
+  const query = async (expr: string) => {
+    if (expr === 'slow') world.nowMs += 950;
+    return complete;
+  };
+  const rules = [ruleConfig({ record: 'r', expr: 'slow' }), ruleConfig({ alert: 'A' })];
+  const readSeries = async () => ({ series: [], incomplete: false });
+  const group = world.group(groupConfig(rules, { intervalMs: 1000 }), {}, { stepInputs, query, readSeries });
+  await world.at(group, 1000);
+  world.nowMs += 12_000;
+  const seconds: number[] = [];
+  while (seconds.length < 6) {
+    world.nowMs = Math.max(world.nowMs, group.nextSlotMs(world.nowMs));
+    await group.evaluate(group.nextSlotMs(world.nowMs), new AbortController().signal);
+    seconds.push(Math.round(group.evaluationDurationMs / 1000));
+  }
+  // The stall's steps are all filled in. After that, catching up gets half the time that it has cost.
+  assert.deepEqual(seconds, [11, 7, 5, 3, 3, 3]);
 });
 
 /** Recording rules that run every second, in a cluster whose requests can stall. */

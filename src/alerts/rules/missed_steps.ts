@@ -71,6 +71,8 @@ class CatchUp {
   longestWriteMs = 0;
   /** The most steps that a rule has missed. */
   missed = 0;
+  /** The time allowed for each of them. */
+  stepMsMax = budgetMs;
 
   constructor(rules: readonly RecordingRule[]) {
     this.waiting = new Set(rules);
@@ -78,7 +80,10 @@ class CatchUp {
 
   /** The longest write is not counted: it may have waited for a failover, which can take the whole budget. */
   hasTimeAfter(elapsedMs: number): boolean {
-    return this.spentMs + elapsedMs - this.longestWriteMs < budgetMs;
+    return (
+      this.spentMs + elapsedMs - this.longestWriteMs <
+      Math.min(budgetMs, Math.max(1, this.missed) * this.stepMsMax)
+    );
   }
 }
 
@@ -141,7 +146,10 @@ export class MissedSteps {
    * write, because each attempt may wait for an unreachable node. Rejects only when aborted.
    */
   async catchUp(slotMs: number, signal: AbortSignal): Promise<void> {
-    this.#catchUp = new CatchUp(this.#overruns >= overrunsMax ? [] : this.#options.rules);
+    const [{ intervalMs, rules }, { spentMs, longestWriteMs }] = [this.#options, this.#catchUp];
+    this.#catchUp = new CatchUp(this.#overruns >= overrunsMax ? [] : rules);
+    // Steps that the last catch-up has cost get half their time, or catching up would renew itself and keep alerts late.
+    if (spentMs - longestWriteMs > intervalMs) this.#catchUp.stepMsMax = intervalMs / 2;
     // Rule by rule, so that a rule finds the steps of the earlier ones filled in.
     for (const rule of this.#catchUp.waiting) {
       if (this.#held.has(rule)) return;

@@ -15,10 +15,6 @@ export class RuleStatus {
   results = 0;
   evaluatedResults = 0;
 
-  copyFrom(other: RuleStatus): void {
-    Object.assign(this, other);
-  }
-
   succeed(): void {
     this.health = 'ok';
     this.lastError = '';
