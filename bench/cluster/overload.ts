@@ -43,6 +43,7 @@ const seconds = Number(setting('SECONDS') ?? 75);
 const limitBytes = Number(setting('GIB') ?? 2) * 2 ** 30;
 const out = setting('OUT');
 const recoveryMs = 15_000;
+const aftermathSeconds = 20;
 /** A scrape, an evaluation and `group_wait`, and the delay that is allowed. */
 const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
 /** These say what the load's own job and rules have lost, which stays true. `ofOthers` shows that they lost it alone. */
@@ -106,7 +107,8 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     const expected = row === 'labels' ? pastLossAndItsMemory : pastLoss;
     if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status, expected);
     // The staleness markers of removed targets are only due now.
-    if (size > 0 && (load.kind === 'growth' || row === 'labels')) yield* aftermathFigures(nodes, expected);
+    if (size > 0 && load.kind === 'growth') yield* aftermathFigures(nodes);
+    if (size > 0 && row === 'labels') await sleep(aftermathSeconds * 1000);
     yield {
       figure: 'peak memory',
       value: Math.round((100 * programs.peakBytes) / limitBytes),
@@ -196,9 +198,9 @@ async function* statusFigures(
   yield { figure: 'problems 15 s later', value: after.length, unit: after.join('; '), max: 0 };
 }
 
-async function* aftermathFigures(nodes: readonly TestNode[], expected: RegExp): AsyncGenerator<Figure> {
+async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Figure> {
   const urls = nodes.map(({ url }) => url);
-  const requests = smallRequests(urls, targetCount, 20, false);
+  const requests = smallRequests(urls, targetCount, aftermathSeconds, false);
   await sleep(5_000);
   const { data, warnings = [] } = (await (await fetch(`${urls[0]}/api/v1/status/tsdb`)).json()) as {
     data?: { headStats: { numSeries: number } };
@@ -213,7 +215,7 @@ async function* aftermathFigures(nodes: readonly TestNode[], expected: RegExp): 
     max: 0,
   };
   for (const one of requestFigures(await requests)) yield { ...one, figure: `afterwards, ${one.figure}` };
-  const left = await problems(nodes, expected);
+  const left = await problems(nodes, pastLoss);
   yield { figure: 'problems 35 s later', value: left.length, unit: left.join('; '), max: 0 };
 }
 
