@@ -28,12 +28,12 @@ export const testedMutations: readonly Mutation[] = [
       '',
     ],
   ),
-  ...noticedBy('regression', 'test/simulation/nodes/scenarios/cluster/scaling.test.ts', [
+  ...noticedBy('regression', 'src/storage/ingest/pushed/part_writer.test.ts', [
     'a part overtakes an earlier one',
     'storage/ingest/pushed/part_order',
     'this.#queue.turns[0] === this',
     'true',
-    'keep their order',
+    'waits for the one that it has overtaken',
   ]),
   ...noticedBy('regression', 'test/simulation/nodes/scenarios/ingestion/write_order.test.ts', [
     'a repeated write is refused behind later ones',
