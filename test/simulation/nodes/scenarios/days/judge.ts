@@ -1,5 +1,5 @@
 /** Compares what a server stored and paged on a day with the reference. */
-import { type Day, editTimes, type Group, type Job, type Rule, type Source } from './day.ts';
+import { type Day, editTimes, type Group, isWithin, type Job, type Rule, type Source } from './day.ts';
 import { type Delay, dueMs, stateDelays } from './delays.ts';
 import { discoveryIntervalMs, evaluatedMetric } from './files.ts';
 import type { Fleet, Page, Reading } from './fleet.ts';
@@ -196,9 +196,10 @@ class Judge {
     );
     if (delays.length === 0 && rule.route.receiver === 'steady')
       return this.#pagesDifference(rule, timelines, evaluations, byGroup);
+    const unkept = evaluateRule({ ...rule, keepFiringForMs: 0 }, evaluations, { readings, raceMs }, seen);
     return (
       this.#repeatedPage(rule, byGroup) ??
-      this.#incidentsDifference(rule, delays, timelines, evaluations, pages)
+      this.#incidentsDifference(rule, delays, { timelines, unkept }, evaluations, pages)
     );
   }
 
@@ -263,11 +264,11 @@ class Judge {
     return undefined;
   }
 
-  /** The receiver learns of each incident and its end once and in time, and of nothing else. */
+  /** The receiver learns of each incident and its end once and in time, and of nothing else. `unkept` is without `keep_firing_for`. */
   #incidentsDifference(
     rule: Rule,
     delays: readonly Delay[],
-    timelines: Timelines,
+    { timelines, unkept }: Record<'timelines' | 'unkept', Timelines>,
     evaluations: readonly Evaluation[],
     pages: readonly Page[],
   ): string | undefined {
@@ -285,8 +286,8 @@ class Judge {
 
     for (const key of new Set([...timelines.keys(), ...told.keys()])) {
       const changes = told.get(key) ?? [];
-      const mayBe = (isFiring: boolean, i: number): boolean =>
-        (timelines.get(key)?.[i] ?? ['inactive']).some((state) => (state === 'firing') === isFiring);
+      const mayBe = (isFiring: boolean, i: number, states = timelines): boolean =>
+        (states.get(key)?.[i] ?? ['inactive']).some((state) => (state === 'firing') === isFiring);
       // Each change needs its own evaluation as a cause, whose state had not been outdated for too long.
       let cause = -1;
       for (const { atMs, isFiring } of changes.filter((change) => change.atMs < this.#endMs)) {
@@ -300,7 +301,11 @@ class Judge {
       for (const [i, timeMs] of times.entries())
         for (const isFiring of [true, false]) {
           const byMs = due(timeMs, isFiring);
-          const lasts = times.every((laterMs, j) => j < i || laterMs > byMs || !mayBe(!isFiring, j));
+          // `keep_firing_for` cannot keep an alert whose condition came and went while the rule was not evaluated.
+          const mayBeUnseen =
+            isFiring && delays.some((one) => !one.isForResolutions && isWithin(timeMs, one));
+          const states = mayBeUnseen ? unkept : timelines;
+          const lasts = times.every((laterMs, j) => j < i || laterMs > byMs || !mayBe(!isFiring, j, states));
           if (!lasts || byMs >= this.#endMs) continue;
           if ((changes.findLast(({ atMs }) => atMs <= byMs)?.isFiring ?? false) !== isFiring)
             return `${key} is ${word(isFiring)} since ${at(timeMs)}, and not paged as such by ${at(byMs)}`;
