@@ -402,20 +402,20 @@ export class Dispatcher {
   }
 
   /**
-   * A resolved alert usually leaves its group when its notification ends. It stays if another leader began that, or if the
-   * alert was posted again meanwhile, and would then be announced once more with the group's next change.
+   * A resolved alert usually leaves its group when its notification ends. It stays if another leader began that, or if it
+   * was posted again meanwhile, and would be announced once more. One that began after the notification is a new incident.
    */
   #dropAnnounced(group: AggregationGroup, nowMs: number): void {
-    let announced = [...group.alerts.values()].filter((alert) => isResolved(alert, nowMs));
-    const integrations = announced.length === 0 ? [] : this.#loggedIntegrations(group);
+    let ended = [...group.alerts.values()].filter((alert) => isResolved(alert, nowMs));
+    const integrations = ended.length === 0 ? [] : this.#loggedIntegrations(group);
     if (integrations.length === 0) return;
     for (const { target } of integrations) {
       const entry = this.#entry(target);
-      if (this.#running.has(integrationId(target)) || isPartlyDelivered(entry)) return;
-      const resolved = new Set(entry?.resolved);
-      announced = announced.filter(({ fingerprint }) => resolved.has(fingerprint));
+      if (!entry || this.#running.has(integrationId(target)) || isPartlyDelivered(entry)) return;
+      const told = new Set(entry.resolved);
+      ended = ended.filter((one) => told.has(one.fingerprint) && one.startsAtMs <= entry.timestampMs);
     }
-    for (const { fingerprint } of announced) group.alerts.delete(fingerprint);
+    for (const { fingerprint } of ended) group.alerts.delete(fingerprint);
   }
 
   /** Begins a notification of one integration and returns its key; undefined if there is nothing to send. */

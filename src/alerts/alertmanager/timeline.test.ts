@@ -42,6 +42,19 @@ test('resolved alerts are sent once, then the group is gone and a new incident w
   assert.deepEqual(line.pass(31 * second), ['team first notification: +a']);
 });
 
+test('a second incident that begins and ends between two flushes is part of the next notification', () => {
+  const line = new Timeline(alertmanagerConfig());
+  const keep = (): void => line.push({ id: 'a' });
+  line.push({ id: 'a' }, { id: 'b' });
+  line.pass(minute);
+  line.push({ id: 'b', resolvedMs: 1 });
+  assert.deepEqual(line.pass(5 * minute, keep), ['team some alerts resolved: +a -b']);
+  line.push({ id: 'b' });
+  line.pass(minute, keep);
+  line.push({ id: 'b', resolvedMs: 1, startedMs: minute - 1 }, { id: 'c' });
+  assert.deepEqual(line.pass(4 * minute, keep), ['team new alerts added: +a -b +c']);
+});
+
 test('an alert without endsAt resolves after resolve_timeout', () => {
   const line = new Timeline(alertmanagerConfig());
   line.push({ id: 'a' });
