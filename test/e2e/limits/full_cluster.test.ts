@@ -17,10 +17,10 @@ const waitMs = 300_000;
 const usedShare = ({ pid }: TestNode): number =>
   Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024 / limitMebibytes;
 
-/** Returns the configuration that scrapes them. The length of `id` makes the nodes about 84% full. */
+/** Returns the configuration that scrapes them. The length of `id` makes the nodes about 80% full. */
 async function serveTargets(context: TestContext): Promise<object> {
   const bodies = Array.from({ length: targets }, (_, target) => {
-    const lineOf = (i: number) => `requests_${i % 50}{id="${`${target}-${i}-`.padEnd(140, 'x')}"} 1\n`;
+    const lineOf = (i: number) => `requests_${i % 50}{id="${`${target}-${i}-`.padEnd(200, 'x')}"} 1\n`;
     return Buffer.from(Array.from({ length: seriesPerTarget }, (_, i) => lineOf(i)).join(''));
   });
   const server = createServer(({ url = '' }, response) =>
