@@ -15,7 +15,7 @@ import {
   webhookConfig,
 } from '../../alerts/alertmanager/testing/config.ts';
 import { type AlertsViewQuery, entryFor, restoreLog } from '../../alerts/state/index.ts';
-import type { KeyedEntry } from '../../cluster/index.ts';
+import type { KeyedEntry, ShardFence } from '../../cluster/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import { testWorld } from '../../lib/runtime/testing/index.ts';
@@ -87,10 +87,10 @@ class World {
     if (entry !== undefined) this.committed.set(entry.key, entry);
   }
 
-  post(alerts: unknown): Promise<unknown> {
+  post(alerts: unknown, fence?: ShardFence): Promise<unknown> {
     const leader = this.leader as ActorRef<AlertLeaderMessage>;
     return this.scheduler.runUntilSettled(
-      leader.ask<number | undefined>((replyTo) => ({ type: 'alerts', alerts, replyTo }), 1_000),
+      leader.ask<number | undefined>((replyTo) => ({ type: 'alerts', alerts, fence, replyTo }), 1_000),
     );
   }
 
@@ -266,4 +266,15 @@ test('a storm advances as fast as its intents are committed, and another page ov
   // The receiver has responded to none.
   while (commits.length > 0) await commitAll();
   assert.equal(world.sent.length, 2_001);
+});
+
+test('only a rule can exempt its alerts from replication', async () => {
+  const world = new World();
+  const exempt: boolean[] = [];
+  world.elect({
+    saveAlerts: async (alerts) => void exempt.push(...alerts.map((one) => one.isUnreplicated === true)),
+  });
+  await world.post([{ labels: { alertname: 'client' }, isUnreplicated: true }]);
+  await world.post([{ labels: { alertname: 'rule' }, isUnreplicated: true }], { shard: 0, epoch: 1 });
+  assert.deepEqual(exempt, [false, true]);
 });

@@ -141,6 +141,8 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
   #dueMs: number | undefined;
   /** The latest save of alerts. */
   #saved: Promise<void> = Promise.resolve();
+  /** The alerts of the latest post that had no room. Undefined unless its sender reports them itself. */
+  #refused: number | undefined;
 
   constructor(deps: AlertLeaderDeps) {
     this.#deps = deps;
@@ -152,6 +154,10 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
       silences: deps.silences(),
       startDelayMs: defaultStartDelayMs,
       resumeDelayMs: defaultStartDelayMs,
+      onRefusal: (pool, consumer) => {
+        if (pool === 'alerts' && this.#refused !== undefined) this.#refused++;
+        else deps.onRefusal?.(pool, consumer);
+      },
     });
   }
 
@@ -263,7 +269,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         posted,
         context.clock.nowMs(),
         this.#dispatcher.config.global.resolveTimeoutMs,
-        this.#deps.metrics,
+        { metrics: this.#deps.metrics, isFromRule: message.fence !== undefined },
       );
     } catch (error) {
       replyTo.fail(error instanceof Error ? error : new Error(String(error)));
@@ -277,8 +283,9 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
     };
     const alerts = outcome.alerts.map((alert) => ({ ...alert, ...origin }));
     const reports = isHandoff === true ? this.#unheardOf(alerts) : alerts;
-    let refused = 0;
-    this.#step({ kind: 'alerts', alerts: reports, ...(reportsFull && { onFull: () => refused++ }) }, context);
+    this.#refused = reportsFull ? 0 : undefined;
+    this.#step({ kind: 'alerts', alerts: reports }, context);
+    const refused = this.#refused ?? 0;
     if (outcome.errors.length === 0)
       settle(
         this.#saved.then(() => refused),

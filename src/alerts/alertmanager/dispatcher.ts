@@ -120,8 +120,11 @@ export class Dispatcher {
   #lastGcMs = 0;
   /** When resolved alerts last had to give way before their retention had passed. */
   #crowdedGcMs = Number.NEGATIVE_INFINITY;
-  /** The alerts that other leaders have announced as firing. Those that were not replicated are unknown here. */
-  readonly #announcedBefore = new Set<string>();
+  /**
+   * The alerts that other leaders have announced as firing, since the store lacks those that were not replicated.
+   * Each is kept as long as a resolved alert, from the time at which it was learned of or last refused.
+   */
+  readonly #announcedBefore = new Map<string, number>();
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
@@ -143,7 +146,7 @@ export class Dispatcher {
       [...entries, ...intents].flatMap(({ groupKey, firing }) => firing.map((each) => each + groupKey)),
     );
     for (const { firing } of [...entries, ...intents])
-      for (const each of firing) this.#announcedBefore.add(each);
+      for (const each of firing) this.#announcedBefore.set(each, nowMs);
     for (const alert of alerts) {
       this.#muting.inhibitor.put(this.#alerts.put(alert, nowMs));
       for (const route of this.#root.match(alert.labels)) {
@@ -193,7 +196,7 @@ export class Dispatcher {
   step(event: DispatcherEvent, nowMs: number): DispatcherEffect[] {
     switch (event.kind) {
       case 'alerts':
-        return this.#receive(event.alerts, nowMs, event.onFull);
+        return this.#receive(event.alerts, nowMs);
       case 'tick':
         return this.#tick(nowMs);
       case 'config':
@@ -227,7 +230,7 @@ export class Dispatcher {
     }
   }
 
-  #receive(reports: readonly StoredAlert[], nowMs: number, onFull?: () => void): DispatcherEffect[] {
+  #receive(reports: readonly StoredAlert[], nowMs: number): DispatcherEffect[] {
     const { metrics } = this.#options;
     const alerts: StoredAlert[] = [];
     const effects: DispatcherEffect[] = [{ kind: 'saveAlerts', alerts, removed: [] }];
@@ -241,8 +244,9 @@ export class Dispatcher {
       if (limit === undefined) alerts.push(this.#accept(report, nowMs, effects));
       else {
         (limit === 'total' ? metrics?.limited : metrics?.limitedByName)?.inc();
-        if (limit === 'total' && onFull) onFull();
-        else this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', sourceOf(report));
+        if (this.#announcedBefore.has(report.fingerprint))
+          this.#announcedBefore.set(report.fingerprint, nowMs);
+        this.#options.onRefusal?.(limit === 'total' ? 'alerts' : 'alerts_per_name', sourceOf(report));
       }
     }
     return [...removals, ...effects];
@@ -284,6 +288,7 @@ export class Dispatcher {
   #clockStepped(stepMs: number): void {
     this.#startAtMs += stepMs;
     this.#inherited.shift(stepMs);
+    for (const [each, heardMs] of this.#announcedBefore) this.#announcedBefore.set(each, heardMs + stepMs);
     for (const group of this.#groups.values()) group.nextFlushMs += stepMs;
     this.#schedule = new FlushSchedule(this.#groups.values());
     this.#replace(this.#alerts.shift(stepMs));
@@ -360,6 +365,8 @@ export class Dispatcher {
     if (sinceMs < (isCrowded ? gcIntervalMs.crowded : gcIntervalMs.usual)) return [];
     this.#lastGcMs = nowMs;
     if (isCrowded) this.#crowdedGcMs = nowMs;
+    for (const [fingerprint, heardMs] of this.#announcedBefore)
+      if (nowMs - heardMs > resolvedRetentionMs) this.#announcedBefore.delete(fingerprint);
     const removed: string[] = [];
     for (const alert of this.#alerts.values()) {
       const isRecent = Math.max(alert.endsAtMs, alert.updatedAtMs) > nowMs - resolvedRetentionMs;
@@ -551,7 +558,7 @@ export class Dispatcher {
     const known = this.#entry(entry);
     if (known !== undefined && known.timestampMs >= entry.timestampMs) return [];
     this.#uncommitted.keep(integrationId(entry), outcome);
-    for (const each of entry.firing) this.#announcedBefore.add(each);
+    for (const each of entry.firing) this.#announcedBefore.set(each, nowMs);
     const running = this.#running.get(integrationId(entry)) ?? '';
     return this.#inFlight.get(running)?.phase === 'inherited' ? this.#conclude(running, true, nowMs) : [];
   }

@@ -7,8 +7,8 @@ import type { Intent, LogEntry, NotificationRecord, NotifiedAlert, Outcome } fro
 import type { Silence } from './silence.ts';
 
 export type DispatcherEvent =
-  /** Validated alerts (see parsePostedAlerts). Only the cluster's own rules keep an incident's start fixed. `onFull` replaces `onRefusal` for the limit of all alerts. */
-  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[]; readonly onFull?: () => void }
+  /** Validated alerts (see parsePostedAlerts). Only the cluster's own rules keep an incident's start fixed. */
+  | { readonly kind: 'alerts'; readonly alerts: readonly StoredAlert[] }
   /** Time has passed; see `nextDueMs`. */
   | { readonly kind: 'tick' }
   | { readonly kind: 'config'; readonly config: AlertmanagerConfig }

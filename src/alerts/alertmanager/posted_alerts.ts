@@ -40,7 +40,12 @@ export function parseTime(value: unknown, what: string): number | undefined {
 const parseStart = rememberLast((value: unknown) => parseTime(value, 'startsAt'));
 const parseEnd = rememberLast((value: unknown) => parseTime(value, 'endsAt'));
 
-function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): StoredAlert {
+function parseAlert(
+  value: unknown,
+  nowMs: number,
+  resolveTimeoutMs: number,
+  isFromRule: boolean,
+): StoredAlert {
   if (typeof value !== 'object' || value === null) throw new BadAlertError('an alert must be an object');
   const posted = value as Readonly<Record<string, unknown>>;
   const labels = Labels.fromPairs(textRecord(posted['labels'], 'labels'));
@@ -62,7 +67,8 @@ function parseAlert(value: unknown, nowMs: number, resolveTimeoutMs: number): St
     timeout: givenEndMs === undefined,
     generatorUrl: typeof generatorUrl === 'string' ? generatorUrl : '',
     ...(posted['mayBeOlder'] === true && { mayBeOlder: true }),
-    ...(posted['isUnreplicated'] === true && { isUnreplicated: true }),
+    // Rules resend their alerts to a new leader. A client's alert would be lost with the old one.
+    ...(isFromRule && posted['isUnreplicated'] === true && { isUnreplicated: true }),
   };
 }
 
@@ -71,7 +77,7 @@ export function parsePostedAlerts(
   body: unknown,
   nowMs: number,
   resolveTimeoutMs: number,
-  metrics?: AlertmanagerMetrics,
+  { metrics, isFromRule = false }: { metrics?: AlertmanagerMetrics; isFromRule?: boolean } = {},
 ): PostedAlertsOutcome {
   if (!Array.isArray(body)) throw new BadAlertError('the body must be a list of alerts');
   if (body.length > alertsPerPostMax)
@@ -80,7 +86,7 @@ export function parsePostedAlerts(
   const errors: string[] = [];
   for (const value of body) {
     try {
-      alerts.push(parseAlert(value, nowMs, resolveTimeoutMs));
+      alerts.push(parseAlert(value, nowMs, resolveTimeoutMs, isFromRule));
     } catch (error) {
       if (!(error instanceof BadAlertError)) throw error;
       errors.push(error.message);

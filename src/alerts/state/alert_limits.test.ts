@@ -132,3 +132,26 @@ test('a crowded new leader announces the resolution of an alert that was not rep
   });
   assert.equal(told.filter((text) => text.includes('-lost')).length, 1);
 });
+
+test("a new leader forgets its predecessor's alert that nobody posts, but not one that it has no room for", () => {
+  const { line } = timelineOf();
+  line.push({ id: 'abandoned' }, { id: 'refused' });
+  line.pass(10_000);
+  line.elect();
+  const tooLarge = { id: 'refused', annotations: { large } };
+  // Two collections beyond the 15 minutes for which resolved alerts are retained.
+  for (let minute = 0; minute < 17; minute++) {
+    line.push(tooLarge, ...wave(0), ...wave(1), ...wave(2).slice(0, 30));
+    line.pass(60_000);
+  }
+  line.push(...wave(0, { resolvedMs: 0 }));
+  line.pass(30_000);
+  line.push({ id: 'abandoned', resolvedMs: 0 }, { id: 'refused', resolvedMs: 0 });
+  assert.deepEqual(
+    line
+      .pass(5_000)
+      .join()
+      .match(/-[a-z]+/g),
+    ['-refused'],
+  );
+});

@@ -90,10 +90,17 @@ export class Timeline {
 
   /** Reports alerts by id; `ends` 0: firing until the resolve timeout, otherwise resolved that long ago. */
   push(
-    ...alerts: { id: string; labels?: Record<string, string>; resolvedMs?: number; startedMs?: number }[]
+    ...alerts: {
+      id: string;
+      labels?: Record<string, string>;
+      annotations?: Record<string, string>;
+      resolvedMs?: number;
+      startedMs?: number;
+    }[]
   ): void {
-    const body = alerts.map(({ id, labels, resolvedMs, startedMs }) => ({
+    const body = alerts.map(({ id, labels, annotations, resolvedMs, startedMs }) => ({
       labels: { alertname: 'A', id, ...labels },
+      annotations,
       startsAt: new Date(this.nowMs - (startedMs ?? 0) - (resolvedMs ?? 0)).toISOString(),
       ...(resolvedMs === undefined ? {} : { endsAt: new Date(this.nowMs - resolvedMs).toISOString() }),
     }));
