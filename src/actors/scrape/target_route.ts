@@ -25,6 +25,8 @@ const confirmations = 4;
 const ownTestIntervalMs = 60_000;
 /** While the target responds with errors, a node that has failed before retries once in this many scrapes. */
 const retrySpacing = 10;
+/** Peers leave a dead target alone in one of this many scrapes, so that they add less than one connection to each. */
+const quietSpacing = 3;
 /** The search for a node that the target accepts delays an `up` of 0 by this much at most, or by one interval. */
 const searchMsMax = 5 * 60_000;
 const self = undefined;
@@ -139,7 +141,8 @@ export class TargetRoute {
     const endMs = clock.monotonicMs() + get.timeoutMs;
     const attempts = this.#attempts(get.timeoutMs);
     const fetcher = this.#fetcher;
-    if (fetcher !== self && this.#hasFetched && this.#misses === 0 && !this.#isFetcherGone) {
+    const servedLastScrape = this.#hasFetched && this.#misses === 0;
+    if (fetcher !== self && servedLastScrape && !this.#isFetcherGone) {
       // The first attempt is this same peer, which must not get a second try in the race below.
       attempts.next();
       const sent = await this.#fetchUntested(fetcher, get);
@@ -184,8 +187,8 @@ export class TargetRoute {
     const isFirst = !this.#hasFetched && this.#misses === 0;
     const isUnlikely = isFirst && this.pinned === undefined && hints.peerFor(host) !== undefined;
     yield { node: usual, headStartMs: isUnlikely ? Math.min(headStartMs.unlikely, stepMs) : stepMs };
-    // Each node tries a dead target once. After that they take turns, at less than one connection for each scrape.
-    let mayRetry = (seed + this.#misses) % 3 !== 0;
+    // Each node tries a dead target once. After that they take turns.
+    let mayRetry = (seed + this.#misses) % quietSpacing !== 0;
     for (const node of this.#othersThan(usual)) {
       const hasFailedToConnect = this.#failures?.get(node)?.isSent === false;
       if (ahead.includes(node) || (hasFailedToConnect && !mayRetry)) continue;
@@ -222,8 +225,9 @@ export class TargetRoute {
     this.#failures ??= new Map();
     this.#failures.delete(node);
     this.#failures.set(node, { error, isSent });
+    const isPeersFault = !(error instanceof ScrapeError);
     if (node === self) this.#own.error = errorText(error);
-    else if (node === this.#fetcher && !(error instanceof ScrapeError)) this.#isDisplaced = true;
+    else if (node === this.#fetcher && isPeersFault) this.#isDisplaced = true;
   }
 
   #succeeded(node: Fetcher, get: HttpGet): void {

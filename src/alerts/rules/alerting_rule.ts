@@ -44,6 +44,8 @@ export const alertsForStateMetric = 'ALERTS_FOR_STATE';
 
 /** For the expanded templates of one alert in a replay, which has no memory accounting. */
 const replayedBytesMax = 2 << 20;
+/** At most, since strings are UTF-16. */
+const characterBytes = 2;
 
 /** Variables that are predefined in every label and annotation template. */
 export const templateVariables: readonly string[] = ['labels', 'externalLabels', 'externalURL', 'value'];
@@ -251,7 +253,7 @@ export class AlertingRule {
       if (found.has(alert.labels.key())) throw new DuplicateLabelsError('alert');
       alert.annotations = await this.#annotations(expand);
       if (isStorm) alert.isUnreplicated = true;
-      reserve(2 * alert.labels.key().length);
+      reserve(characterBytes * alert.labels.key().length);
       found.set(alert.labels.key(), alert);
     });
     return found;
@@ -329,7 +331,7 @@ export class AlertingRule {
               });
       context.noteExpansion?.(typeof outcome === 'string');
       const expanded = typeof outcome === 'string' ? outcome : `<error expanding template: ${outcome.error}>`;
-      charge(2 * expanded.length);
+      charge(characterBytes * expanded.length);
       return expanded;
     };
   }

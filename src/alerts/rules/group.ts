@@ -292,8 +292,9 @@ export class RuleGroup {
     this.#evaluations++;
     if (this.#restorePending && this.#evaluations >= evaluationsBeforeRestore) await this.#restore(signal);
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
-    const isEnding = this.rules.some((rule) => this.#large.isRunning(rule) && !rule.status.isDeferred);
-    if (this.evaluationDurationMs <= this.schedule.intervalMs && !isEnding) this.#busySinceMs = undefined;
+    const isStormEnding = this.rules.some((rule) => this.#large.isRunning(rule) && !rule.status.isDeferred);
+    if (this.evaluationDurationMs <= this.schedule.intervalMs && !isStormEnding)
+      this.#busySinceMs = undefined;
     const group = { rule_group: this.key };
     this.#deps.metrics?.lastSamples.set(group, samplesWritten);
     this.#deps.metrics?.groupDuration.observe(this.evaluationDurationMs / 1000);
@@ -585,7 +586,7 @@ export class RuleGroup {
           alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
           return toPosted(alert) ?? [];
         });
-        const refused = posted.length > 0 && (await this.#deps.sendAlerts(posted));
+        const refused = posted.length > 0 ? await this.#deps.sendAlerts(posted) : 0;
         if (refused) onRefusal?.('alerts', consumer, refused, hasEnded);
         for (const alert of alerts) alert.lastSentAtMs = slotMs;
       }

@@ -37,6 +37,7 @@ export class Hold {
   resume(sinceMs: number | undefined, nowMs: number): void {
     const ageMs = Math.max(0, nowMs - (sinceMs ?? nowMs));
     this.incompleteSinceMs = sinceMs;
+    // Beyond the limit, the other node has evaluated the rule again and discounted that time.
     this.keptMs = ageMs <= holdMaxMs ? ageMs : 0;
   }
 
@@ -65,7 +66,8 @@ export class Hold {
       ending.filter(({ heldSinceMs }) => lasts(heldSinceMs ?? sinceMs, context)),
       ({ awaitedUntilMs = 0 }) => (context.timeMs < awaitedUntilMs ? 'awaited' : 'others'),
     );
-    const delayed = awaited.concat((others.length > 0 && (await context.lackingInputs?.(others))) || []);
+    const lacking = others.length > 0 ? await context.lackingInputs?.(others) : undefined;
+    const delayed = awaited.concat(lacking ?? []);
     for (const alert of delayed) alert.heldSinceMs ??= sinceMs;
     if (delayed.length > 0) this.effect = { kind: 'delayed', alerts: delayed.length };
     else if (this.incompleteSinceMs === undefined) this.effect = undefined;

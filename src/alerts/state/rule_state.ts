@@ -53,6 +53,9 @@ interface SavedAlert extends Omit<Alert, 'labels' | 'value' | 'lastSentAtMs' | '
   readonly holder?: string;
 }
 
+/** Equals no real signature, so the next save writes or removes the entry. */
+const unknownSignature = '';
+
 function signatureOf(alert: Alert, nowMs: number): string {
   const { state, activeAtMs, resolvedAtMs, keepFiringSinceMs, heldSinceMs } = alert;
   return `${state} ${activeAtMs} ${resolvedAtMs} ${keepFiringSinceMs} ${heldSinceMs} ${Math.floor((nowMs - activeAtMs) / dayMs)}`;
@@ -82,10 +85,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   #keys: RuleStateKeys | undefined;
   /** The key prefix of each rule's entries. */
   #prefixes = new Map<AlertingRule, string>();
-  /**
-   * The committed signatures, by key prefix and label set. An empty signature means that the outcome of the write is
-   * unknown.
-   */
+  /** The committed signatures, by key prefix and label set. */
   readonly #saved = new Map<string, Map<string, string>>();
   /** Likewise, by the keys of holds. */
   readonly #savedHolds = new Map<string, string | undefined>();
@@ -146,7 +146,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     for (const [i, [rule, prefix]] of [...this.#prefixes].entries()) {
       const alerts = this.#read(sources[i] ?? '', stored);
       const hold = holds.find(({ key, expiresAtMs }) => key === holdKey(prefix) && expiresAtMs > nowMs);
-      this.#savedHolds.set(holdKey(prefix), hold && '');
+      this.#savedHolds.set(holdKey(prefix), hold === undefined ? undefined : unknownSignature);
       if (!isContinued) {
         rule.replaceAlerts(alerts);
         rule.hold.resume(hold && readJson(hold), nowMs);
@@ -177,6 +177,7 @@ export class ReplicatedRuleState implements SharedGroupState {
         'Too many alerts to replicate; after a failover the new ones are restored from ALERTS_FOR_STATE',
       );
     this.#hasWarned ||= alerts.length < rule.alertCount;
+    // Resolved alerts give way first: they are kept only to be sent again.
     const kept =
       alerts.length > replicatedAlertsMax ? alerts.filter(({ state }) => state !== 'inactive') : alerts;
     return this.#write(prefix, kept.slice(0, replicatedAlertsMax));
@@ -196,7 +197,7 @@ export class ReplicatedRuleState implements SharedGroupState {
       else updates.set(key, putJson('rule', key, sinceMs, nowMs + 2 * holdMaxMs));
     }
     if (!(await this.#commit([...updates.values()])))
-      for (const key of updates.keys()) this.#savedHolds.set(key, '');
+      for (const key of updates.keys()) this.#savedHolds.set(key, unknownSignature);
   }
 
   get #mayWrite(): boolean {
@@ -240,7 +241,7 @@ export class ReplicatedRuleState implements SharedGroupState {
       updates.push(
         putJson('rule', prefix + digest(key), { ...toSaved(alert), holder }, nowMs + entryLifetimeMs),
       );
-      saved.set(key, '');
+      saved.set(key, unknownSignature);
     }
     for (const key of saved.keys()) {
       if (!wanted.has(key)) updates.push({ space: 'rule', remove: prefix + digest(key) });

@@ -106,6 +106,7 @@ test('a node that restarts during a join gets ownerships back before the join en
   const back = computeTable({ ...down, shards }, ring(4), 2);
   const owned = ({ shards }: ShardTable): number => shards.filter(({ owner }) => owner === 'node-1').length;
   assert.equal(owned(down), 0);
+  // During a join, a member takes shards only if it owns less than half of the mean.
   assert.ok(owned(back) >= 32 / 4 / 2, `${owned(back)}`);
 });
 

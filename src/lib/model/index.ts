@@ -61,7 +61,7 @@ export { readLayout, writeLayout } from './histogram/layout_codec.ts';
 export { HistogramPacker, histogramAt, PackedHistograms } from './histogram/packed.ts';
 export { HistogramFlag, HistogramRow, RowBuilder } from './histogram/row.ts';
 export { readRow, sampleFlags, skipRow } from './histogram/row_codec.ts';
-export { countsFromDeltas, deltasFromCounts } from './histogram/spans.ts';
+export { countsFromDeltas } from './histogram/spans.ts';
 export { HistogramTotal, readSoundHistogram } from './histogram/total.ts';
 export { alertSeriesNames, withoutAlerts } from './labels/alert_series.ts';
 export { exemplarLabels, isExemplarTooLong } from './labels/exemplar_labels.ts';

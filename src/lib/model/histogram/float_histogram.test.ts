@@ -7,7 +7,7 @@ import { exponentialBound } from './bounds.ts';
 import { CounterResetHint, type HistogramFields, mergeHints, type Span } from './fields.ts';
 import { FloatHistogram, supportedSchema } from './float_histogram.ts';
 import { RowBuilder } from './row.ts';
-import { countsFromDeltas, deltasFromCounts, indicesOf, spansOf } from './spans.ts';
+import { countsFromDeltas, indicesOf, spansOf } from './spans.ts';
 import { HistogramTotal } from './total.ts';
 
 const spans = (...pairs: [offset: number, length: number][]): Span[] =>
@@ -395,7 +395,7 @@ test('property: what the operations make of valid histograms is valid', () => {
       left.validate();
       plus(left, histogramOf(b)).validate();
       left.compact(1).validate();
-      const deltas = deltasFromCounts(left.positiveBuckets);
+      const deltas = left.positiveBuckets.map((count, i, all) => count - (all[i - 1] ?? 0));
       assert.deepEqual(countsFromDeltas(deltas), left.positiveBuckets);
     }),
   );

@@ -104,7 +104,3 @@ export function countsFromDeltas(deltas: ArrayLike<number>): Float64Array {
   }
   return counts;
 }
-
-export function deltasFromCounts(counts: Float64Array): Float64Array {
-  return counts.map((count, i) => count - (i === 0 ? 0 : (counts[i - 1] as number)));
-}

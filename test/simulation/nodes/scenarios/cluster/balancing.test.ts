@@ -56,6 +56,7 @@ scenario(
     await added.start();
     await cluster.until('it owns shards', () => cluster.table.shards.some(({ owner }) => owner === added.id));
     await cluster.whole();
+    // With turns it would be one. Without, each of the three old nodes can send.
     const most = mostAtOnce();
     assert.ok(most > 2, `${most} at once`);
   },
@@ -91,7 +92,7 @@ scenario(
     await cluster.until('all are restored', () =>
       cluster.table.shards.every(({ inSync }) => inSync.length === 2 && !inSync.includes(a.id)),
     );
-    // Two nodes receive.
+    // Two nodes receive, so turns would allow two.
     const most = mostAtOnce();
     assert.ok(most > 2, `${most} at once`);
   },

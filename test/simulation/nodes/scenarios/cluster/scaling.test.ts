@@ -194,7 +194,7 @@ test('when nodes join under writes, no part fails and the old nodes keep their c
       assert.equal((await write(entry, series, nowMs(cluster))).status, 204);
     }
     await added;
-    assert.ok(owned() <= before / 2);
+    assert.ok(owned() <= before / 2, 'twice the nodes own half as many shards each');
     // The remembered request no longer has the series that moved, at 28 bytes each. A cache that began anew would lose more.
     const moved = seriesBefore - ownedSeries();
     assert.ok((await old.counted('torchring_series_cache_bytes')) >= cachedBytes - 28 * moved);
