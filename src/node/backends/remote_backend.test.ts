@@ -124,3 +124,27 @@ test('the workers take turns at routing writes', async () => {
   assert.deepEqual(routedBy, [0, 0, 1, 1]);
   assert.deepEqual(delays, [500, 500, 500, 500]);
 });
+
+test('a source keeps its worker while it has a write inside, and other sources go to the next', async () => {
+  const routedBy: number[] = [];
+  const stored = Promise.withResolvers();
+  const workers = new LocalWorkers({ shards: 2, stores: 2, workers: 2 });
+  for (const index of [0, 1]) {
+    const ask = () => {
+      routedBy.push(index);
+      return stored.promise;
+    };
+    workers.set(index, { ask } as unknown as ActorRef<WorkerMessage>);
+  }
+  const clock = new VirtualClock();
+  const { backend } = backendWith(1, { workers, clock });
+  const write = (source: string) =>
+    backend.write(Uint8Array.of(0), 1, undefined, {}, { source, name: source, waitMaxMs: 0 });
+  const writes = [write('a')];
+  clock.advance(1_000);
+  writes.push(write('b'), write('a'));
+  stored.resolve({ status: 204 });
+  await Promise.all(writes);
+  await write('a');
+  assert.deepEqual(routedBy, [0, 1, 0, 1]);
+});

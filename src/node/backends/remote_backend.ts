@@ -195,7 +195,7 @@ export class NodeRemoteBackend implements RemoteBackend {
     if (bytes > bodyBytesMax) return { status: 400, message: tooLargeText(bodyBytesMax), ...nothingWritten };
     const work = { source: sender.source, name: sender.name, cost: requestCost + bytes };
     const response = await unlessUnavailable(() =>
-      writes.pass(work, sender.waitMaxMs, signal, () => this.#routing.run(bytes, write)),
+      writes.pass(work, sender.waitMaxMs, signal, () => this.#routing.run(sender.source, bytes, write)),
     );
     return this.#counted(permit, response);
   }

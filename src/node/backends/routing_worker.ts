@@ -1,6 +1,6 @@
 /**
- * Chooses the worker at which a write enters. Only requests in one worker can share messages and keep their order, so one worker
- * at a time routes for the whole node. The workers take turns, which spreads the work.
+ * Chooses the worker at which a write enters. Only requests in one worker can share messages and keep their order, so a source
+ * stays with its worker while it has a request inside. The workers take turns at the other requests, which spreads the work.
  */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
@@ -11,7 +11,9 @@ const turnMax = { bytes: 4 << 20, ms: 1_000 };
 export class RoutingWorker {
   readonly #workers: LocalWorkers;
   readonly #clock: Clock;
-  #turn = { number: 0, sinceMs: 0, bytes: 0, bytesInside: 0, requestsInside: 0 };
+  #turn = { number: 0, sinceMs: 0, bytes: 0 };
+  /** By source. */
+  readonly #inside = new Map<string, { readonly turn: number; requests: number }>();
 
   constructor(workers: LocalWorkers, clock: Clock) {
     this.#workers = workers;
@@ -19,32 +21,23 @@ export class RoutingWorker {
   }
 
   /** `bytes` is the size of the request, uncompressed. */
-  async run<T>(bytes: number, write: (worker: Thread) => Promise<T>): Promise<T> {
-    const nowMs = this.#clock.monotonicMs();
-    if (this.#isOver(nowMs))
-      this.#turn = {
-        number: this.#turn.number + 1,
-        sinceMs: nowMs,
-        bytes: 0,
-        bytesInside: 0,
-        requestsInside: 0,
-      };
-    const turn = this.#turn;
-    turn.bytes += bytes;
-    turn.bytesInside += bytes;
-    turn.requestsInside++;
+  async run<T>(source: string, bytes: number, write: (worker: Thread) => Promise<T>): Promise<T> {
+    const inside = this.#inside.get(source) ?? { turn: this.#currentTurn(), requests: 0 };
+    this.#inside.set(source, inside);
+    this.#turn.bytes += bytes;
+    inside.requests++;
     try {
-      return await write(this.#workers.inTurn(turn.number));
+      return await write(this.#workers.inTurn(inside.turn));
     } finally {
-      turn.bytesInside -= bytes;
-      turn.requestsInside--;
+      if (--inside.requests === 0) this.#inside.delete(source);
     }
   }
 
-  /** The next worker's requests could overtake those inside, so a turn only ends among them when this worker cannot keep up. */
-  #isOver(nowMs: number): boolean {
-    const { sinceMs, bytes, bytesInside, requestsInside } = this.#turn;
-    if (requestsInside > 0) return requestsInside > 1 && bytesInside >= turnMax.bytes;
-    return bytes >= turnMax.bytes || nowMs - sinceMs >= turnMax.ms;
+  #currentTurn(): number {
+    const nowMs = this.#clock.monotonicMs();
+    const { number, sinceMs, bytes } = this.#turn;
+    const isOver = bytes >= turnMax.bytes || nowMs - sinceMs >= turnMax.ms;
+    if (isOver) this.#turn = { number: number + 1, sinceMs: nowMs, bytes: 0 };
+    return this.#turn.number;
   }
 }

@@ -175,6 +175,17 @@ test('requests that do not wait for each other keep their order, with new series
     assert.ok((await node.counted('torchring_remote_write_resent_parts_total')) > 0);
   }));
 
+test("they also keep it when more of them are inside than one worker's turn takes", () =>
+  run({ workers: 4, nodes: 2 }, async (cluster) => {
+    const node = cluster.node('node-1');
+    // A turn takes 4 MiB, which is four of these requests.
+    const series = seriesOf(range(256), { padding: 'x'.repeat(4_096) });
+    const startMs = nowMs(cluster);
+    const responses = await Promise.all(range(60).map((i) => write(node, series, startMs - 60 + i)));
+    assert.deepEqual(new Set(responses.map(({ status }) => status)), new Set([204]));
+    assert.equal(await queried(cluster, 'sum(count_over_time(m[5m]))'), 60 * series.length);
+  }));
+
 test('when nodes join under writes, no part fails and the old nodes keep their caches', () =>
   run({ nodes: 2, copies: 1 }, async (cluster) => {
     const [entry, old] = [cluster.node('node-1'), cluster.node('node-2')];
