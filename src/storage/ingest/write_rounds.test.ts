@@ -43,10 +43,10 @@ test('what arrives during a round shares the next one, and a sender that has lef
   assert.deepEqual(stored, ['0: a', '4: b c a', '8: a']);
 });
 
-test('a round that hangs holds up one other round, for 10 ms', async () => {
+test('a round that hangs holds up one other round, for 30 ms', async () => {
   const { send, run } = world();
   const stored = await run(send('hung'), send('a', { fromMs: 1, times: 3, shards: [1] }));
-  assert.deepEqual(stored, ['0: hung', '10: a', '14: a', '18: a']);
+  assert.deepEqual(stored, ['0: hung', '30: a', '34: a', '38: a']);
 });
 
 test('a large write begins its round at once, behind the writes that wait', async () => {

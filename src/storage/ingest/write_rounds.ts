@@ -7,8 +7,11 @@
  */
 import { type Clock, endOfTurn, type Timer } from '../../lib/base/index.ts';
 
-/** After this long a round no longer holds up the next one, which may not need the slow disk or peer that it waits for. */
-const holdMaxMs = 10;
+/**
+ * After this long a round no longer holds up the next one, which may not need the slow disk or peer that it waits for. It covers
+ * the round trip to a follower that is merely busy, or rounds would stay small when CPU is short.
+ */
+const holdMaxMs = 30;
 
 interface RoundOptions<Write, Outcome> {
   /** Gets the writes of one group, in their order. Resolves with an outcome for each. */
