@@ -9,6 +9,7 @@ import { HistogramSamples } from './histogram_samples.ts';
 import { OutOfOrderSamples } from './out_of_order_samples.ts';
 import { SampleChunks } from './sample_chunks.ts';
 import { SampleColumn } from './sample_column.ts';
+import { SeriesEpochs } from './series_epochs.ts';
 import { pageBits, pageMask, pageSeries, SeriesExtra, type SeriesPage } from './series_page.ts';
 import type { SeriesTable } from './series_table.ts';
 import { Cell, type ShardState, type ShardTable } from './shard_table.ts';
@@ -42,7 +43,7 @@ export class HeadSamples {
   readonly #table: ShardTable;
   /** By page and place in it, which costs an append fewer cache misses than a map. */
   readonly #histograms: (HistogramSamples | undefined)[][] = [];
-  readonly #epochs = new Map<number, StepChunks>();
+  readonly #epochs = new SeriesEpochs();
   readonly #starts = new Map<number, StepChunks>();
   readonly #work = new SampleColumn();
   /** Out-of-order samples of all shards. */
@@ -173,14 +174,8 @@ export class HeadSamples {
     const before = page.epoch[i] as number;
     page.epoch[i] = epoch;
     if (page.tailCount[i] === 0) return;
-    let steps = this.#epochs.get(slot);
-    if (steps === undefined) {
-      steps = new StepChunks();
-      this.#epochs.set(slot, steps);
-      steps.set(Number.NEGATIVE_INFINITY, before);
-      this.#mark(slot, SeriesExtra.epochs);
-    }
-    steps.set(timeMs, epoch);
+    this.#epochs.change(slot, page.newestMs(i), before, timeMs, epoch);
+    this.#mark(slot, SeriesExtra.epochs);
   }
 
   /** Keeps the histogram of a sample that was just appended in order. */
@@ -524,9 +519,8 @@ export class HeadSamples {
       this.#forgetHistograms(slot);
       page.extras[i] = (page.extras[i] as number) & ~SeriesExtra.histograms;
     }
-    const epochs = this.#epochs.get(slot);
-    epochs?.dropBefore(floorMs);
-    if (epochs?.isConstantFrom(floorMs) === true || page.tailCount[i] === 0) {
+    this.#epochs.dropBefore(slot, floorMs);
+    if (this.#epochs.get(slot)?.isConstantFrom(floorMs) === true || page.tailCount[i] === 0) {
       this.#epochs.delete(slot);
       page.extras[i] = (page.extras[i] as number) & ~SeriesExtra.epochs;
     }

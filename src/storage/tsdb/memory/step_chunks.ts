@@ -1,7 +1,6 @@
 /**
  * A number that changes now and then over the samples of one series: the epoch under which they were written, the time
- * since when they count. Ascending (from, value) pairs; a value holds until the next pair. After a failover every series of
- * a shard has one, so it must be small.
+ * since when they count. Ascending (from, value) pairs; a value holds until the next pair.
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 
@@ -29,6 +28,16 @@ export class StepChunks {
     for (let i = 0; i < this.#count; i++) into.f64(this.#value(i));
   }
 
+  get isShort(): boolean {
+    return this.#count <= exactPairsMax;
+  }
+
+  copy(): StepChunks {
+    const steps = new StepChunks();
+    steps.#pairs = this.#pairs.slice();
+    return steps;
+  }
+
   /** The value at a time; 0 before the first pair. */
   at(timeMs: number): number {
     return this.#value(this.#lastAtOrBefore(timeMs));
@@ -41,7 +50,7 @@ export class StepChunks {
     if (i >= 0 && this.#fromMs(i) === timeMs) this.#pairs[i * 2 + 1] = value;
     else {
       this.#pairs.splice(i * 2 + 2, 0, timeMs, value);
-      if (this.#count <= exactPairsMax) this.#pairs = this.#pairs.slice();
+      if (this.isShort) this.#pairs = this.#pairs.slice();
     }
   }
 
