@@ -80,6 +80,29 @@ test('a full node collects rarely, but before its garbage has filled a margin', 
   assert.deepEqual([most, collections], [918, 10]);
 });
 
+test('the garbage that a background collection has freed does not delay the next one', () => {
+  const clock = new VirtualClock();
+  let [garbage, most] = [0, 0];
+  const account = new MemoryAccount(1_000, clock, {
+    usedBytes: () => 900 + garbage,
+    threadBytes: () => garbage,
+    heapShare: () => 0,
+    bufferBytes: () => 0,
+    collect() {
+      clock.after(1, () => {
+        garbage = 0;
+      });
+      return 'begun';
+    },
+  });
+  for (let step = 0; step < 100; step++) {
+    clock.advance(20);
+    garbage += 5;
+    most = Math.max(most, account.usedBytes);
+  }
+  assert.equal(most, 925);
+});
+
 test('queries may reuse freed buffers that the allocator has kept, but not those that it has returned', () => {
   const { refusedAt } = nodeWith();
   const readings = [

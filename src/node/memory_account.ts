@@ -103,7 +103,7 @@ export class MemoryAccount implements MemoryUse {
   #last = { usedBytes: 0, bufferBytes: 0 };
   #usedBytes = 0;
   #readAgainMs = Number.NEGATIVE_INFINITY;
-  /** After the last forced collection. */
+  /** The least size since the last forced collection, because one in the background frees its garbage later. */
   #collected = { threadBytes: 0, againMs: Number.NEGATIVE_INFINITY };
 
   constructor(
@@ -181,7 +181,9 @@ export class MemoryAccount implements MemoryUse {
   #holds(fits: () => boolean): boolean {
     if (fits()) return true;
     const startMs = this.#clock.monotonicMs();
-    const grownBytes = this.#process.threadBytes() - this.#collected.threadBytes;
+    const threadBytes = this.#process.threadBytes();
+    this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
+    const grownBytes = threadBytes - this.#collected.threadBytes;
     const hasLittleGarbage = grownBytes < garbageShare * marginBytes(this.limitBytes);
     if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
     this.slack.dropCaches?.();
