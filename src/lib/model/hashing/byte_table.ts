@@ -3,11 +3,13 @@
  * arena. It lets a scrape or a remote write request recognise what was sent before without decoding it. Keys come
  * from outside, so the hash has a seed that nobody there knows: nobody can prepare keys that all collide.
  */
-import { u32At } from '../../base/index.ts';
+import { freeBuffer, u32At } from '../../base/index.ts';
 
 const slotCountMin = 64;
 /** Up to this length, copying in a loop is faster than creating a view. */
 const loopBytesMax = 48;
+/** A table outgrows four times its final size in arenas. Left to the collector, they become holes that the allocator keeps resident. */
+const freedBytesMin = 16 * 1024;
 
 /**
  * After FNV-1a from a seed, but in words of four bytes: the chain of multiplications is what a lookup waits for.
@@ -133,7 +135,7 @@ export class ByteTable {
     return this.#offsets[id] as number;
   }
 
-  /** The bytes of all keys, one behind the other; valid until the next `add`. */
+  /** The bytes of all keys, one behind the other; valid until the next `add` or `rest`. */
   get bytes(): Uint8Array {
     return this.#arena;
   }
@@ -159,7 +161,7 @@ export class ByteTable {
     return id;
   }
 
-  /** The bytes of a key: a view, valid until the next `add` or `retain`. */
+  /** The bytes of a key: a view, valid until the next `add` or `rest`. */
   key(id: number): Uint8Array {
     return this.#arena.subarray(this.#offsets[id], this.#offsets[id + 1]);
   }
@@ -206,6 +208,7 @@ export class ByteTable {
   #resizeArena(bytes: number): void {
     const arena = new Uint8Array(Math.ceil(bytes / 8) * 8);
     arena.set(this.#arena.subarray(0, this.#arenaUsed));
+    if (this.#arena.length >= freedBytesMin) freeBuffer(this.#arena);
     this.#arena = arena;
     this.#arenaView = new DataView(arena.buffer);
   }
