@@ -14,6 +14,9 @@ import { type Requests, smallRequests } from './support/overload/others.ts';
 import { Programs } from './support/overload/programs.ts';
 import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
 
+/** `fillsMemory`: its series stay in memory after the load, so the pressure remains and the peak may come later. */
+type Row = Load & { readonly fillsMemory?: true };
+
 const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Load => ({
   kind: 'writes',
   connections,
@@ -21,14 +24,14 @@ const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Load =>
   pauseMs,
 });
 /** The writes are in the order of the load that they offer. */
-const loads: Readonly<Record<string, Load>> = {
+const loads: Readonly<Record<string, Row>> = {
   'writes-20': writes(20),
   'writes-80': writes(80),
   'writes-200': writes(200),
   'writes-1000': writes(1_000),
   'writes-2500': writes(2_500),
   'small-writes': writes(1_000, 2_000, 0),
-  labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096 },
+  labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
   growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0 },
   alerts: { kind: 'growth', targets: 16, series: 5_000, intervalMs, rules: 6 },
@@ -104,11 +107,11 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
     yield* requestFigures(await requests);
     yield* pageFigures(outside, await incident);
-    const expected = row === 'labels' ? pastLossAndItsMemory : pastLoss;
+    const expected = load.fillsMemory ? pastLossAndItsMemory : pastLoss;
     if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status, expected);
     // The staleness markers of removed targets are only due now.
     if (size > 0 && load.kind === 'growth') yield* aftermathFigures(nodes);
-    if (size > 0 && row === 'labels') await sleep(aftermathSeconds * 1000);
+    if (size > 0 && load.fillsMemory) await sleep(aftermathSeconds * 1000);
     yield {
       figure: 'peak memory',
       value: Math.round((100 * programs.peakBytes) / limitBytes),
