@@ -33,7 +33,10 @@ class World {
   readonly view = new ClusterView('a', shards, this.scheduler.clock);
   /** The instances whose series are in the head. */
   readonly stored = new Set<string>();
-  readonly #store = { hasSeries: (labels: Labels) => this.stored.has(labels.get('instance')) };
+  readonly #store = {
+    hasSeries: (labels: Labels) => this.stored.has(labels.get('instance')),
+    sharedText: (text: string) => text,
+  };
   readonly #hosted = {
     isMine: () => true,
     store: () => (this.stored.size > 0 ? this.#store : undefined),

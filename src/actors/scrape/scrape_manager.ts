@@ -486,6 +486,7 @@ export class ScrapeManager {
     const { pool, target } = running;
     const { config } = pool;
     running.route = isLocal ? undefined : this.#createRoute(running);
+    const shard = running.shard();
     return new ScrapeLoop({
       target,
       config,
@@ -498,12 +499,13 @@ export class ScrapeManager {
       onNewSeries,
       memory: {
         mayGrow: pool.admission.mayGrow,
-        mayResume: pool.admission.mayResume,
+        mayCache: pool.admission.mayCache,
         isStored: this.#isStored,
       },
       placement: () => this.#view.placedSince,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,
+      sharedText: (text) => this.#hosted.store(shard)?.sharedText(text) ?? text,
       columns: this.#columns,
       logFailure: (url, message) => pool.failureLog?.write(config.jobName, url, message),
     });

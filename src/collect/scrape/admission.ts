@@ -59,8 +59,10 @@ export interface JobAdmission {
   enterForPeer(): Ticket;
   /** Whether the job may keep so many more bytes. `promisedBytes` were granted earlier, and are not in use yet. */
   mayGrow(bytes: number, promisedBytes?: number): boolean;
-  /** The same for series that are stored already, as after a takeover or a restart. */
+  /** The same for a target whose series are stored already, as after a takeover or a restart. */
   mayResume(bytes: number): boolean;
+  /** The same for the cache of those series. Scrapes go on without it, so it leaves room for their garbage and for rules. */
+  mayCache(bytes: number): boolean;
   /** Reports that a scrape was skipped, or a part of it refused. */
   refused(bodyBytes: number): void;
 }
@@ -115,6 +117,7 @@ export class ScrapeAdmission {
         return true;
       },
       mayResume: (bytes) => bytes <= roomFor('essential', this.#use),
+      mayCache: (bytes) => bytes <= roomFor('series', this.#use),
       refused: (bodyBytes) => this.#observer?.refused({ source, cost: requestBytes + bodyBytes }),
     };
   }

@@ -51,7 +51,7 @@ export interface CacheGrowth {
 }
 
 /** Decides which series enter a target's cache. */
-export interface CacheMemory extends Pick<JobAdmission, 'mayGrow' | 'mayResume'> {
+export interface CacheMemory extends Pick<JobAdmission, 'mayGrow' | 'mayCache'> {
   isStored(labels: Labels): boolean;
 }
 
@@ -205,7 +205,7 @@ export class ScrapeCollector implements ExpositionSink {
     // A stored series goes on even without room to grow, since refusing it would leave a hole in its data.
     if (this.#mayGrow || (labels !== undefined && memory?.isStored(labels) === true)) {
       this.growth.bytes += bytes;
-      if (!this.#mayGrow) this.isOverdrawn ||= memory?.mayResume(this.growth.bytes) === false;
+      if (!this.#mayGrow) this.isOverdrawn ||= memory?.mayCache(this.growth.bytes) === false;
       return true;
     }
     this.isCached = false;

@@ -356,7 +356,7 @@ test('without memory for new series the known ones are stored, and the new ones 
     const client = clientOf(['a 1\n', ...Array(5).fill('b 2\na 1\nc 3\n')]);
     const loop = await loopOver('h:1', scrapeConfig({ convertClassicHistogramsToNhcb }), {
       client,
-      memory: { mayGrow: () => hasRoom, mayResume: () => true, isStored: () => false },
+      memory: { mayGrow: () => hasRoom, mayCache: () => true, isStored: () => false },
     });
     await loop.scrape(1);
     hasRoom = false;
@@ -380,7 +380,7 @@ test('stored series get their samples after a takeover, even without memory for 
       client: clientOf(Array(8).fill('a 1\nnew 2\nc 3\n')),
       memory: {
         mayGrow: () => false,
-        mayResume: () => hasRoom,
+        mayCache: () => hasRoom,
         isStored: (labels) => labels.get('__name__') !== 'new',
       },
     });
@@ -397,7 +397,7 @@ test('stored series get their samples after a takeover, even without memory for 
 
 test('series that there is no memory for still count towards sample_limit', async () => {
   const client = clientOf(['a 1\nb 2\nc 3\n']);
-  const memory = { mayGrow: () => false, mayResume: () => false, isStored: () => false };
+  const memory = { mayGrow: () => false, mayCache: () => false, isStored: () => false };
   const loop = await loopOver('h:1', scrapeConfig({ sampleLimit: 2 }), { client, memory });
   assert.equal((await loop.scrape(1)).lastError, 'sample limit exceeded');
 });

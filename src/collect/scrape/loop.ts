@@ -17,6 +17,7 @@ import {
   type ColumnPool,
   formatDuration,
   type Labels,
+  type SharedText,
   TextCache,
   type WriteBatch,
 } from '../../lib/model/index.ts';
@@ -61,6 +62,8 @@ export interface ScrapeLoopDeps {
   readonly clusterId?: string;
   /** Strings shared with other loops of this thread; without it the loop has its own. */
   readonly texts?: TextCache;
+  /** Strings shared with the head. */
+  readonly sharedText?: SharedText;
   /** Batch buffers shared with other loops of this thread. */
   readonly columns?: ColumnPool;
   /** Called when a series to which staleness applies is exposed for the first time, or again. */
@@ -171,7 +174,7 @@ export class ScrapeLoop {
     );
     const hashSeed = systemRandom().below(2 ** 32);
     this.metadata = new MetadataStore(hashSeed);
-    this.#cache = new SeriesCache(hashSeed);
+    this.#cache = new SeriesCache(hashSeed, deps.sharedText);
     this.#batches = new ScrapeBatches(this.#cache, deps.columns);
     this.#texts = deps.texts ?? new TextCache(hashSeed);
     this.#options = {

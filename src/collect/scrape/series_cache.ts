@@ -3,7 +3,13 @@
  * mean one label set (series). It guesses the next series from the order of the last scrape, tells new from
  * known, and knows which series the last good scrape held, so that a vanished one gets its staleness marker.
  */
-import { type BatchExemplar, LabelSetTable, type Labels, PieceTable } from '../../lib/model/index.ts';
+import {
+  type BatchExemplar,
+  LabelSetTable,
+  type Labels,
+  PieceTable,
+  type SharedText,
+} from '../../lib/model/index.ts';
 import { enlarged } from './enlarged.ts';
 
 /** How many more entries than the last good scrape had are tolerated: this factor, and this many besides. */
@@ -25,6 +31,7 @@ export class SeriesCache {
   /** By series: its newest exemplar, if that was exposed without a timestamp. */
   untimedExemplars: Map<number, Omit<BatchExemplar, 'ref'>> = new Map();
   readonly #seed: number;
+  readonly #sharedText: SharedText | undefined;
   #keys: PieceTable;
   /** Per entry: index of its series, or `dropped`. */
   #seriesOf = new Int32Array(64);
@@ -63,10 +70,11 @@ export class SeriesCache {
   #body: Uint8Array = nothing;
   #bodyView: DataView = noView;
 
-  constructor(seed: number) {
+  constructor(seed: number, sharedText: SharedText | undefined) {
+    this.#sharedText = sharedText;
     this.#seed = seed | 0;
     this.#keys = new PieceTable(this.#seed);
-    this.#labelSets = new LabelSetTable(this.#seed);
+    this.#labelSets = new LabelSetTable(this.#seed, this.#sharedText);
   }
 
   get entryCount(): number {
@@ -295,7 +303,7 @@ export class SeriesCache {
     this.#follower = new Int32Array(entriesMax).fill(never);
     this.#firstEntry = never;
     this.#cursor = never;
-    this.#labelSets = new LabelSetTable(this.#seed);
+    this.#labelSets = new LabelSetTable(this.#seed, this.#sharedText);
     this.#seriesCount = 0;
     this.#tracked = new Uint8Array(64);
     this.#wake();

@@ -80,6 +80,7 @@ export {
   LabelSetTable,
   NumberedLabelSets,
   type SeriesPlacement,
+  type SharedText,
 } from './labels/label_sets.ts';
 export {
   compareBytes,

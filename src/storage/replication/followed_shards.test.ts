@@ -47,6 +47,7 @@ class World {
     shard: 0,
     stats: () => ({ series: this.series }),
     setReplicator: () => undefined,
+    sharedText: (text: string) => text,
     metadata: () => new Map(),
     lastSequence: 0,
     ...syncWithoutData,

@@ -29,7 +29,7 @@ interface Turn {
 
 export class InboundStream {
   readonly number: number;
-  readonly batches: ReplicaBatches = new ReplicaBatches();
+  readonly batches: ReplicaBatches;
   /** The index of the next frame. */
   received = 1;
   /**
@@ -46,6 +46,7 @@ export class InboundStream {
 
   constructor(number: number, store: ShardStore, deps: InboundDeps, isHandoff = false) {
     this.number = number;
+    this.batches = new ReplicaBatches((text) => store.sharedText(text));
     this.#store = store;
     this.#deps = deps;
     this.#isHandoff = isHandoff;

@@ -13,14 +13,20 @@ import { TestNodes } from '../../harness/nodes.ts';
 const options = { skip: process.platform !== 'linux' && 'reads /proc' };
 const [targets, seriesPerTarget, limitMebibytes] = [400, 1_000, 512];
 const waitMs = 300_000;
+const spec = {
+  flags: [`--memory.limit=${limitMebibytes}MB`, '--cluster.replace-after=30s'],
+  preload: new URL('./taken_memory.ts', import.meta.url),
+  environment: { FILLED_MIB: String(0.85 * limitMebibytes) },
+};
 
+const percent = (share: number): string => `${(100 * share).toFixed(1)}%`;
 const usedShare = ({ pid }: TestNode): number =>
   Number(/RssAnon:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024 / limitMebibytes;
 
-/** Returns the configuration that scrapes them. The length of `id` makes the nodes about 80% full. */
+/** Returns the configuration that scrapes them. The length of `id` makes the nodes about 75% full. */
 async function serveTargets(context: TestContext): Promise<object> {
   const bodies = Array.from({ length: targets }, (_, target) => {
-    const lineOf = (i: number) => `requests_${i % 50}{id="${`${target}-${i}-`.padEnd(200, 'x')}"} 1\n`;
+    const lineOf = (i: number) => `requests_${i % 50}{id="${`${target}-${i}-`.padEnd(160, 'x')}"} 1\n`;
     return Buffer.from(Array.from({ length: seriesPerTarget }, (_, i) => lineOf(i)).join(''));
   });
   const server = createServer(({ url = '' }, response) =>
@@ -35,42 +41,67 @@ async function serveTargets(context: TestContext): Promise<object> {
   return { scrape_configs: [{ job_name: 'app', scrape_interval: '30s', static_configs }] };
 }
 
+/** Ends with the node, so that no wait outlasts a failed test. */
+function untilHolds(
+  node: TestNode,
+  what: string,
+  holds: () => boolean | Promise<boolean>,
+  intervalMs: number,
+): Promise<void> {
+  const look = (): boolean | Promise<boolean> => {
+    assert.equal(node.exit, null);
+    return holds();
+  };
+  return node.waitFor(what, look, waitMs, intervalMs);
+}
+
 /** Waits until the last series of every target has a sample from after now. Those before it are refused later. */
 function untilAllScraped(node: TestNode): Promise<void> {
   const expr = `count(timestamp(requests_49{id=~".*-999-.*"}) > ${Date.now() / 1000})`;
   const isDone = async () => (await query(node.url, expr)).data?.result[0]?.value[1] === `${targets}`;
-  return node.waitFor('all series get samples', isDone, waitMs, 5_000);
+  return untilHolds(node, 'all series get samples', isDone, 5_000);
+}
+
+/** Rejects as soon as a node passes its limit, where a container would be killed, or ends. */
+function watchMemory(context: TestContext, nodes: readonly TestNode[]): Promise<never> {
+  const { promise, reject } = Promise.withResolvers<never>();
+  let peak = 0;
+  const timer = setInterval(() => {
+    for (const node of nodes) {
+      const share = node.exit === null ? usedShare(node) || 0 : 0;
+      peak = Math.max(peak, share);
+      if (share <= 1 && node.exit === null) continue;
+      const fault = share > 1 ? `uses ${percent(share)} of its memory limit` : `ended with ${node.exit}`;
+      clearInterval(timer);
+      reject(new Error(`${node.name} ${fault}\n${node.logTail()}`));
+    }
+  }, 50);
+  context.after(() => {
+    clearInterval(timer);
+    context.diagnostic(`peak ${percent(peak)}`);
+  });
+  return promise;
 }
 
 test('stored series go on with fewer replicas, and no node passes its limit', options, async (context) => {
   const nodes = new TestNodes(context);
   nodes.file('prometheus.yml', JSON.stringify(await serveTargets(context)));
-  const flags = [`--memory.limit=${limitMebibytes}MB`, '--cluster.replace-after=30s'];
-  const [a, b, c] = (await nodes.addCluster(3, () => ({ flags }))) as [TestNode, TestNode, TestNode];
+  const [a, b, c] = (await nodes.addCluster(3, () => spec)) as [TestNode, TestNode, TestNode];
   await Promise.all([a, b, c].map((node) => node.restart()));
-  let peak = 0;
-  // As a container would.
-  const watch = setInterval(() => {
-    for (const node of [a, b].filter(({ exit }) => exit === null)) {
-      peak = Math.max(peak, usedShare(node) || 0);
-      if (peak > 1) void node.kill();
-    }
-  }, 50);
-  context.after(() => {
-    clearInterval(watch);
-    context.diagnostic(`peak ${peak.toFixed(2)}`);
-  });
-  await untilAllScraped(a);
-  const before = [a, b].map(usedShare);
-  context.diagnostic(`before ${before.map((share) => share.toFixed(2))}`);
-  // A node takes no new replica from 80% on, and needs far more than another 5% for those of the lost node.
-  assert.ok(Math.max(...before) > 0.75, 'the nodes are too full for a rebuild');
 
-  await c.kill();
-  await a.waitFor('replicas are refused', () => a.hasProblem('replicas_refused'), waitMs, 1_000);
-  await untilAllScraped(a);
-  // The caches of a target have their full size after three scrapes.
-  await sleep(60_000);
-  await untilAllScraped(a);
-  assert.deepEqual([a.exit, b.exit], [null, null]);
+  const loseNode = async (): Promise<void> => {
+    await untilAllScraped(a);
+    context.diagnostic(`with all series ${[a, b].map(usedShare).map(percent)}`);
+    // Series alone cannot fill the nodes reliably, because owners ration them once any replica is 84% full.
+    for (const { pid } of [a, b]) process.kill(pid, 'SIGUSR2');
+    await untilHolds(a, 'the nodes are 84% full', () => [a, b].every((node) => usedShare(node) >= 0.84), 50);
+
+    await c.kill();
+    await untilHolds(a, 'replicas are refused', () => a.hasProblem('replicas_refused'), 1_000);
+    await untilAllScraped(a);
+    // The caches of a target have their full size after three scrapes.
+    await sleep(60_000, undefined, { signal: context.signal });
+    await untilAllScraped(a);
+  };
+  await Promise.race([watchMemory(context, [a, b]), loseNode()]);
 });

@@ -7,9 +7,9 @@ export interface MemoryUse {
 
 /** How many margins each class of work leaves free, for those before it. Samples of stored series and small queries never ask. */
 const margins = {
-  /** Rules, and what keeps stored series going: their caches, and a replica's catch-up. */
+  /** Rules, and what keeps stored series going: their targets, and a replica's catch-up. */
   essential: 1,
-  /** New series and targets of sources that grow slowly. */
+  /** New series and targets of sources that grow slowly, and caches of series. */
   series: 2,
   /** New series and targets of any source. */
   growth: 3,

@@ -61,11 +61,15 @@ const work = new ByteWriter(64);
 /** A string's header, and its entries in a list and a map. */
 const textOverheadBytes = 72;
 
+/** Returns an equal string that is held anyway, or else its argument. */
+export type SharedText = (text: string) => string;
+
 /** Gives label sets dense numbers, which they keep. */
 export class LabelSetTable {
   /** By the numbers of their texts, as varints. */
   readonly #sets: ByteTable;
   readonly #texts: string[] = [];
+  readonly #sharedText: SharedText | undefined;
   /** By text; only there while sets are added. */
   #numbers: Map<string, number> | undefined;
   #textBytes = 0;
@@ -73,7 +77,8 @@ export class LabelSetTable {
   readonly #recent: number[] = [];
 
   /** `seed`: see ByteTable. */
-  constructor(seed: number) {
+  constructor(seed: number, sharedText?: SharedText) {
+    this.#sharedText = sharedText;
     this.#sets = new ByteTable(seed);
   }
 
@@ -109,8 +114,9 @@ export class LabelSetTable {
       let number = isRecent ? recent[i] : this.#numbers.get(text);
       if (number === undefined) {
         if (!addsTexts) return false;
-        number = this.#texts.push(text) - 1;
-        this.#numbers.set(text, number);
+        const kept = this.#sharedText?.(text) ?? text;
+        number = this.#texts.push(kept) - 1;
+        this.#numbers.set(kept, number);
         this.#textBytes += textOverheadBytes + text.length;
       }
       recent[i] = number;

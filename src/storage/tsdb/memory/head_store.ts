@@ -145,6 +145,12 @@ export class HeadStore {
     return slot < 0 ? -1 : this.#index.series.refOf(slot);
   }
 
+  sharedText(text: string): string {
+    const { symbols } = this.#index.pairs;
+    const symbol = symbols.find(text);
+    return symbol === undefined ? text : symbols.text(symbol);
+  }
+
   /** Whether the reference is good and of that shard. */
   isOf(ref: number, shard: number): boolean {
     const slot = this.#index.series.slotOf(ref);

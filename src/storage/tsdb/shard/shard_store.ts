@@ -183,6 +183,8 @@ export interface ShardStore {
   ): SeriesColumns[] | Promise<SeriesColumns[]>;
   /** Whether the series is in memory. */
   hasSeries(labels: Labels): boolean;
+  /** The head's own string for a label name or value, if it has one. A cache that is built after a move or a restart then holds no second copy. */
+  sharedText(text: string): string;
   /** How many series in memory pass the matchers. */
   matchCount(matchers: readonly Matcher[]): number;
   /** The label sets of the series with a sample in the range, sorted. With `limit`, only the first. */

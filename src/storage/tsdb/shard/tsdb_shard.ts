@@ -307,6 +307,10 @@ export class TsdbShard implements ShardStore {
     return this.#deps.head.find(this.shard, labels) >= 0;
   }
 
+  sharedText(text: string): string {
+    return this.#deps.head.sharedText(text);
+  }
+
   matchCount(matchers: readonly Matcher[]): number {
     return this.#deps.head.matchCount(this.shard, matchers);
   }

@@ -3,7 +3,7 @@
  * replica's head references, so a record costs the replica what a scrape costs the owner.
  */
 import { systemRandom } from '../../../../lib/base/index.ts';
-import { type LabelSets, LabelSetTable, type Labels } from '../../../../lib/model/index.ts';
+import { type LabelSets, LabelSetTable, type Labels, type SharedText } from '../../../../lib/model/index.ts';
 import type { NewSeries } from '../../wal/record.ts';
 import { IdTable } from '../restart/id_table.ts';
 import { type ReplicaBatch, readRecord, refusal } from './batch_records.ts';
@@ -16,11 +16,15 @@ const quietRecords = 1000;
 /** One for each stream of records of one shard; a new stream begins with the owner's `definitions`. */
 export class ReplicaBatches {
   /** A series keeps its place when it comes again under another id. */
-  readonly #labelSets = new LabelSetTable(systemRandom().below(2 ** 32));
+  readonly #labelSets: LabelSetTable;
   readonly #places = new IdTable(unknown);
-  #series: LabelSets = new FirstLabelSets(this.#labelSets, 0);
+  #series: LabelSets = [];
   #storeRefs = new Int32Array(64).fill(unknown);
   #quietRecords = 0;
+
+  constructor(sharedText?: SharedText) {
+    this.#labelSets = new LabelSetTable(systemRandom().below(2 ** 32), sharedText);
+  }
 
   /** All series that the stream has defined, about 60 bytes each. A new stream defines only the active ones. */
   get seriesCount(): number {
