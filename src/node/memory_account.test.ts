@@ -136,3 +136,24 @@ test('default budgets shrink with the memory limit', () => {
   });
   assert.equal(defaultBudgets(2 ** 40).queryMemoryMaxBytes, 2 ** 30);
 });
+
+test('a reading is reused for longer while much memory is free', () => {
+  const readingsInASecond = (usedGibibytes: number): number => {
+    const clock = new VirtualClock();
+    let readings = 0;
+    const account = new MemoryAccount(10 * 2 ** 30, clock, {
+      usedBytes: () => {
+        readings++;
+        return usedGibibytes * 2 ** 30;
+      },
+      threadBytes: () => 0,
+      heapShare: () => 0,
+      bufferBytes: () => 0,
+      collect: () => undefined,
+    });
+    for (; clock.monotonicMs() < 1_000; clock.advance(1))
+      assert.equal(account.usedBytes, usedGibibytes * 2 ** 30);
+    return readings;
+  };
+  assert.deepEqual([1, 8.5].map(readingsInASecond), [2, 50]);
+});

@@ -15,10 +15,12 @@ import { freeMemoryBytes } from './free_memory.ts';
 
 /** V8 ends a thread whose heap is full, however much memory the node has left. */
 const heapShareMax = { queries: 0.7, essential: 0.85 } as const;
-/** A reading is reused for this long on the write path. */
-const readingMs = 20;
-/** Free memory is read again before the other processes can have taken it at this rate, within these bounds. */
-const freeReading = { bytesPerMs: 2 ** 21, msMin: 50, msMax: 5_000 } as const;
+/** A reading is reused until the room that it found could have been taken at this rate. */
+const takenBytesPerMs = 2 ** 21;
+/** The bounds of that time, for the process's memory and for the machine's. */
+const reuseMs = { used: { min: 20, max: 500 }, free: { min: 50, max: 5_000 } } as const;
+const reuseMsOf = (roomBytes: number, { min, max }: { min: number; max: number }): number =>
+  Math.min(max, Math.max(min, roomBytes / takenBytesPerMs));
 /** The other processes need headroom too: half of the free memory, up to this much. */
 const keptForOthersBytesMax = 256 * 2 ** 20;
 /** Forced collections are this many times their duration apart, so that they take little of a thread's time. */
@@ -128,8 +130,7 @@ export class MemoryAccount implements MemoryUse {
     if (this.#readFreeBytes !== undefined && this.#clock.monotonicMs() >= this.#shared.untilMs) {
       const allFreeBytes = this.#readFreeBytes();
       const freeBytes = allFreeBytes - Math.min(keptForOthersBytesMax, allFreeBytes / 2);
-      const { bytesPerMs, msMin, msMax } = freeReading;
-      const untilMs = this.#clock.monotonicMs() + Math.min(msMax, Math.max(msMin, freeBytes / bytesPerMs));
+      const untilMs = this.#clock.monotonicMs() + reuseMsOf(freeBytes, reuseMs.free);
       this.#shared = { freeBytes, usedBytes: this.#process.usedBytes(), untilMs };
     }
     return this.#shared.freeBytes;
@@ -139,11 +140,16 @@ export class MemoryAccount implements MemoryUse {
   get usedBytes(): number {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs >= this.#readAgainMs) {
-      this.#readAgainMs = nowMs + readingMs;
+      this.#readAgainMs = nowMs + reuseMs.used.min;
       // Garbage and caches must not make the reading look as if new series had to be rationed.
       this.#holds(() => this.#read('growth') > 0);
+      this.#readAgainMs = nowMs + reuseMsOf(roomFor('queries', this.#use), reuseMs.used);
     }
     return this.#usedBytes;
+  }
+
+  get #use(): MemoryUse {
+    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes };
   }
 
   /** Whether the thread may take so many more bytes, by a new reading. */
@@ -168,7 +174,7 @@ export class MemoryAccount implements MemoryUse {
   /** Freed buffers often stay resident in the allocator. Counted as used, they would block queries after every burst. */
   #roomForQueries(): number {
     const roomBytes = this.#read('queries');
-    const use = { limitBytes: this.limitBytes, usedBytes: this.#usedBytes };
+    const use = this.#use;
     const bufferBytes = this.#process.bufferBytes();
     const returnedBytes = Math.max(0, this.#last.usedBytes - use.usedBytes);
     const reusableBytes = Math.max(0, this.#last.bufferBytes - bufferBytes - returnedBytes);

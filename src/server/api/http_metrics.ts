@@ -41,11 +41,12 @@ function metricsOf(registry: Registry): HttpMetrics {
 /** Counts the requests of routes that are added to `app` from now on; unknown paths are not counted. */
 export function countRequests(app: FastifyInstance, registry: Registry): void {
   const { requests, duration, size } = metricsOf(registry);
-  app.addHook('onResponse', async (request, reply) => {
+  app.addHook('onResponse', (request, reply, done) => {
     const handler = request.routeOptions.url;
-    if (request.is404 || handler === undefined) return;
+    if (request.is404 || handler === undefined) return done();
     requests.inc({ handler, code: String(reply.statusCode) });
     duration.observe({ handler }, reply.elapsedTime / 1000);
     size.observe({ handler }, Number(reply.getHeader('content-length') ?? 0));
+    done();
   });
 }

@@ -67,13 +67,13 @@ const word = (text: string): number => Buffer.from(text.padEnd(4, '\0')).readInt
 const [jobWord, instWord, anceWord] = [word('job'), word('inst'), word('ance')];
 /** Sorting the labels takes quadratic time. A series with more goes to a wrong worker, which passes it on. */
 const labelsMax = 128;
+/** For each label: the start and end of its name, and of its value. Cutting is synchronous, so all requests of a thread share it. */
+const ranges = new Int32Array(4 * labelsMax);
 
 /** The labels of the current series, in the order in which they were sent. A missing label is empty. */
 export class SentLabels {
   readonly job: SentText;
   readonly instance: SentText;
-  /** For each label: the start and end of its name, and of its value. */
-  readonly #ranges = new Int32Array(4 * labelsMax);
   count = 0;
   readonly #request: DataView;
   readonly #labels: SentLabel[] = [];
@@ -111,7 +111,6 @@ export class SentLabels {
   }
 
   #push(nameStart: number, nameEnd: number, valueStart: number, valueEnd: number): void {
-    const ranges = this.#ranges;
     const at = 4 * this.count++;
     ranges[at] = nameStart;
     ranges[at + 1] = nameEnd;
@@ -121,7 +120,6 @@ export class SentLabels {
 
   /** Sets `value` to that of the label with this name. */
   find(name: SentText, value: SentText): void {
-    const ranges = this.#ranges;
     const { length } = name;
     value.view = this.#request;
     for (let at = 0; at < 4 * this.count; at += 4) {
@@ -137,7 +135,6 @@ export class SentLabels {
   at(index: number): SentLabel {
     this.#labels[index] ??= { name: new SentText(this.#request), value: new SentText(this.#request) };
     const label = this.#labels[index];
-    const ranges = this.#ranges;
     label.name.set(ranges[4 * index] as number, ranges[4 * index + 1] as number);
     label.value.set(ranges[4 * index + 2] as number, ranges[4 * index + 3] as number);
     return label;

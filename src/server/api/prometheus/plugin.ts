@@ -70,12 +70,13 @@ const corsHeaders: Readonly<Record<string, string>> = {
 };
 
 function registerCors(app: FastifyInstance, origin: PrometheusApiOptions['corsOrigin']): void {
-  app.addHook('onRequest', async (request, reply) => {
+  app.addHook('onRequest', (request, reply, done) => {
     reply.header('vary', 'Origin');
     const from = request.headers.origin;
-    if (from === undefined) return;
+    if (from === undefined) return done();
     reply.headers(corsHeaders);
     if (origin.test(from)) reply.header('access-control-allow-origin', from);
+    done();
   });
   app.options('/*', needs.nothing, (_request, reply) => reply.code(204).send());
 }
