@@ -31,6 +31,20 @@ test('what a dead node held is settled once its living successor has owned it lo
   assert.equal(view.assignment.missing[0]?.isSettled, true);
 });
 
+test('a move between living nodes does not unsettle a dead one, but the death of the giver counts', () => {
+  for (const ownedMs of [29_999, 30_000]) {
+    const { clock, view, set } = world();
+    const unsettled = () => view.assignment.missing.flatMap((one) => (one.isSettled ? [] : one.nodeId));
+    set(tableOf(2, entry('b', 2, ['b', 'dead']), entry('a', 1)));
+    clock.advance(ownedMs);
+    const moved = tableOf(3, entry('a', 3, ['a', 'b', 'dead']), entry('a', 1));
+    set(moved);
+    assert.deepEqual(unsettled(), ownedMs < 30_000 ? ['dead'] : []);
+    set(moved, ['a']);
+    assert.ok(unsettled().includes('b'));
+  }
+});
+
 test('a successor that is down settles nothing, and unrelated changes do not restart the timer', () => {
   const { clock, view, set } = world();
   const moved = entry('b', 2, ['b', 'dead']);

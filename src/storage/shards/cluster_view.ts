@@ -58,6 +58,8 @@ export class ClusterView {
   #near: Assignment | undefined;
   /** When this worker first saw the current ownership of each shard, on the monotonic clock. */
   #ownedSinceMs: number[] = [];
+  /** By shard, the nodes that are down and were settled under the owner before this one. */
+  #settledBefore: (readonly string[] | undefined)[] = [];
   /** Shards for which this node was an in-sync replica and no longer is one. Other nodes have all their data. */
   readonly #released = new Set<number>();
   /** Infinite until `setSettleTime`, so no shard counts as settled before that. */
@@ -177,6 +179,11 @@ export class ClusterView {
     return true;
   }
 
+  #hasOnlyOldData(shard: number, node: string, nowMs: number): boolean {
+    const ownedMs = nowMs - (this.#ownedSinceMs[shard] ?? nowMs);
+    return ownedMs >= this.#settleMs || this.#settledBefore[shard]?.includes(node) === true;
+  }
+
   #assign(): void {
     this.#assignment = this.assignmentWithout(this.#avoided);
     this.#near = undefined;
@@ -189,9 +196,8 @@ export class ClusterView {
     const nowMs = this.#clock.monotonicMs();
     const { table, live, unlisted, unreachable = [] } = this.#state;
     const living = new Set(live.filter((node) => !unreachable.includes(node)));
-    const isSettled = (shard: number): boolean =>
-      living.has(table.shards[shard]?.owner ?? '') &&
-      nowMs - (this.#ownedSinceMs[shard] ?? nowMs) >= this.#settleMs;
+    const isSettled = (shard: number, node: string): boolean =>
+      living.has(table.shards[shard]?.owner ?? '') && this.#hasOnlyOldData(shard, node, nowMs);
     const near = isNear ? { near: this.self } : {};
     const assignment = assignmentOf(table, {
       live: living,
@@ -332,6 +338,15 @@ export class ClusterView {
     const state = { ...news, table, unverified, isProvisional, ...(disks === undefined ? {} : { disks }) };
     const nowMs = this.#clock.monotonicMs();
     const before = this.#state.table;
+    this.#settledBefore = state.table.shards.map((entry, shard) => {
+      const former = before.shards[shard];
+      if (isSameOwnership(former, entry)) return this.#settledBefore[shard];
+      // The recent samples of a living former owner stay readable, so its move must not hold the rules again.
+      if (former === undefined || !state.live.includes(former.owner)) return undefined;
+      return former.holders.filter(
+        (id) => !state.live.includes(id) && this.#hasOnlyOldData(shard, id, nowMs),
+      );
+    });
     this.#ownedSinceMs = state.table.shards.map((entry, shard) =>
       isSameOwnership(before.shards[shard], entry) ? (this.#ownedSinceMs[shard] ?? nowMs) : nowMs,
     );

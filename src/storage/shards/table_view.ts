@@ -30,8 +30,8 @@ export interface ReadableMembers {
   readonly avoided?: { has(node: string): boolean };
   /** Nodes that respond, but with a warning. */
   readonly doubted?: NodeSet | undefined;
-  /** Whether the shard's owner has had the time to scrape every target and evaluate every rule. */
-  readonly isSettled: (shard: number) => boolean;
+  /** Whether an owner after this unreachable node has had the time to scrape every target and evaluate every rule. */
+  readonly isSettled: (shard: number, node: string) => boolean;
   /** Nodes that may have data of every shard. */
   readonly unlisted?: readonly string[] | undefined;
   /** Default false. */
@@ -64,8 +64,8 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     const { readers, missing: gone } = readersOf(entry, isLive, sure ?? preferred[shard]);
     const others = unlisted.filter((node) => !readers.includes(node) && !gone.includes(node));
     const living = [...readers, ...others.filter((node) => live.has(node))];
-    const away = isSettled(shard) ? past : present;
-    for (const node of [...gone, ...others]) if (!live.has(node)) away.add(node, shard);
+    for (const node of [...gone, ...others])
+      if (!live.has(node)) (isSettled(shard, node) ? past : present).add(node, shard);
     // A node without a quorum does not learn that it is a shard's only replica now, so nobody scrapes the shard.
     const isMoving = entry.replicas.length === 1 && entry.holders.length > 0;
     if (isCommitted && isMoving && unlisted.includes(entry.owner) && live.has(entry.owner))
