@@ -12,6 +12,8 @@ import { TestNodes } from '../../harness/nodes.ts';
 
 const options = { skip: process.platform !== 'linux' && 'reads /proc' };
 const [targets, seriesPerTarget, limitMebibytes] = [400, 1_000, 512];
+/** Beyond this, rules fail, and only the timing of a collection keeps a container from being killed. */
+const shareMax = 0.96;
 const waitMs = 300_000;
 const spec = {
   flags: [`--memory.limit=${limitMebibytes}MB`, '--cluster.replace-after=30s'],
@@ -62,7 +64,7 @@ function untilAllScraped(node: TestNode): Promise<void> {
   return untilHolds(node, 'all series get samples', isDone, 5_000);
 }
 
-/** Rejects as soon as a node passes its limit, where a container would be killed, or ends. */
+/** Rejects as soon as a node passes `shareMax` of its limit, or ends. */
 function watchMemory(context: TestContext, nodes: readonly TestNode[]): Promise<never> {
   const { promise, reject } = Promise.withResolvers<never>();
   let peak = 0;
@@ -70,8 +72,9 @@ function watchMemory(context: TestContext, nodes: readonly TestNode[]): Promise<
     for (const node of nodes) {
       const share = node.exit === null ? usedShare(node) || 0 : 0;
       peak = Math.max(peak, share);
-      if (share <= 1 && node.exit === null) continue;
-      const fault = share > 1 ? `uses ${percent(share)} of its memory limit` : `ended with ${node.exit}`;
+      if (share <= shareMax && node.exit === null) continue;
+      const fault =
+        share > shareMax ? `uses ${percent(share)} of its memory limit` : `ended with ${node.exit}`;
       clearInterval(timer);
       reject(new Error(`${node.name} ${fault}\n${node.logTail()}`));
     }
