@@ -34,6 +34,7 @@ test('without room, the cache of pushed series stops growing, and is dropped onc
     return Math.round(decoders.heldBytes / mebibyte);
   };
   const withRoom = mebibytesAfter(25);
+  // 2,500 labels of 1,000 bytes, as they were sent and as text.
   assert.ok(withRoom >= 5, `${withRoom} MiB`);
   // The room for new series ends at 92%.
   use.usedBytes = 92.1 * mebibyte;
