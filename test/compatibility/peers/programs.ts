@@ -29,7 +29,7 @@ export function startReal(
 export async function realTool(
   program: string,
   arguments_: readonly string[],
-  input = '',
+  input?: string,
 ): Promise<{ exitCode: number; output: string }> {
   const done = promisify(execFile)(peerPath(program), arguments_);
   done.child.stdin?.end(input);
