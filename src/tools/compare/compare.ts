@@ -1,5 +1,5 @@
 /** A comparison of two servers from start to end. It only reads. */
-import { type Clock, delay } from '../../lib/base/index.ts';
+import type { Clock } from '../../lib/base/index.ts';
 import type { Matcher } from '../../lib/model/index.ts';
 import type { Inputs } from './files.ts';
 import { choosePeriod } from './period.ts';
@@ -8,7 +8,7 @@ import { loadedRules, ruleQueries } from './rules.ts';
 import { compareSeries, type SeriesReport } from './series.ts';
 import { both, type Client, type Pair, Server } from './server.ts';
 import { type Setting, timeText } from './setting.ts';
-import { compareStates, readState, type StateReport, type StateReports, usualIntervals } from './state.ts';
+import { compareStates, lasting, readState, type StateReport, usualIntervals } from './state.ts';
 import { type FilledDashboard, fillDashboard, type Overrides } from './variables.ts';
 
 export interface CompareOptions {
@@ -44,7 +44,6 @@ export interface Comparison {
 }
 
 const progressMs = 5_000;
-const recheckMsMax = 120_000;
 
 export const hasDifferences = ({ targets, rules, alerts, series, queries }: Comparison): boolean =>
   [targets, rules, alerts, series].some((part) => part !== null && part.differences.length > 0) ||
@@ -89,7 +88,7 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
   ]);
   const state = isExact
     ? undefined
-    : await confirmed(compareStates(states, setting), statesReadMs, setting, options);
+    : await lasting(compareStates(states, setting), statesReadMs, setting, options);
   return {
     servers: [servers[0].name, servers[1].name],
     start: timeText(period.startMs),
@@ -134,22 +133,4 @@ async function fillDashboards(
       ...filled.flatMap(({ title, notes }) => notes.map((note) => `${title}: ${note}`)),
     ],
   };
-}
-
-/** Keeps the differences that last for longer than one server may lag. */
-async function confirmed(
-  first: StateReports,
-  readMs: number,
-  setting: Setting,
-  options: CompareOptions,
-): Promise<StateReports> {
-  if (Object.values(first).every(({ differences }) => differences.length === 0)) return first;
-  const waitMs = readMs + Math.min(recheckMsMax, setting.lagMs) - options.clock.monotonicMs();
-  if (waitMs > 0) {
-    options.progress(
-      `Waiting ${Math.ceil(waitMs / 1000)} s to see whether differences in targets, rules or alerts last`,
-    );
-    await delay(options.clock, waitMs);
-  }
-  return compareStates(await both(setting.servers, readState), setting, first);
 }

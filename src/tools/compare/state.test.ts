@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseSelector } from '../../lib/promql/index.ts';
-import { compareStates, type State, usualIntervals } from './state.ts';
+import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
+import { both, Server } from './server.ts';
+import { compareStates, lasting, readState, type State, usualIntervals } from './state.ts';
 
 function state(health: string, query: string, alerts: Record<string, string>): State {
   const active = Object.entries(alerts).map(([job, state]) => ({
@@ -49,4 +51,27 @@ test('an ignored job does not set the lag', () => {
       { ignored: ignored.map((one) => parseSelector(one)) },
     ).scrapeMs;
   assert.deepEqual([scrapeMs(), scrapeMs('{job="hourly"}')], [3_600_000, 15_000]);
+});
+
+test('a target that flaps is no lasting difference, even if it differs at both ends of the lag', async () => {
+  const differing = async (isUpAt: (timeMs: number) => boolean) => {
+    const scheduler = new DeterministicScheduler(1);
+    const { clock } = scheduler;
+    const server = (isUp: () => boolean) => {
+      const ask = async () => {
+        const { targets, groups } = state(isUp() ? 'up' : 'down', 'up', {});
+        return { status: 200, json: { data: { activeTargets: targets, groups } }, line: '' };
+      };
+      return new Server({ url: 'http://server', ask }, clock);
+    };
+    const servers = [server(() => true), server(() => isUpAt(clock.monotonicMs()))] as const;
+    const setting = { servers, ignored: [], lagMs: 60_000 };
+    const first = compareStates(await both(servers, readState), setting);
+    const reports = lasting(first, 0, setting, { clock, progress: () => undefined });
+    await scheduler.runFor(61_000);
+    return (await reports).targets.differences.length;
+  };
+  assert.equal(await differing((timeMs) => timeMs > 20_000 && timeMs < 30_000), 0);
+  assert.equal(await differing((timeMs) => timeMs >= 60_000), 0);
+  assert.equal(await differing(() => false), 1);
 });

@@ -1,7 +1,8 @@
 /** Compares the servers' present state: targets, rules and alerts. */
+import { type Clock, delay } from '../../lib/base/index.ts';
 import { formatDuration, parseDuration } from '../../lib/model/index.ts';
 import { canonical } from './expressions.ts';
-import { type LabelSet, type Pair, type Server, sideNames } from './server.ts';
+import { both, type LabelSet, type Pair, type Server, sideNames } from './server.ts';
 import { type Difference, isIgnored, labelsOf, type Setting, timeText } from './setting.ts';
 
 interface Target {
@@ -90,9 +91,9 @@ export interface StateReport {
 }
 
 function compareItems(sides: Pair<Items>, earlier: StateReport | undefined): StateReport {
-  const lasting = earlier && new Set(earlier.differences.map(({ subject }) => subject));
+  const before = earlier && new Set(earlier.differences.map(({ subject }) => subject));
   const differences = [...new Set([...sides[0].keys(), ...sides[1].keys()])]
-    .filter((key) => sides[0].get(key)?.state !== sides[1].get(key)?.state && lasting?.has(key) !== false)
+    .filter((key) => sides[0].get(key)?.state !== sides[1].get(key)?.state && before?.has(key) !== false)
     .sort()
     .map((subject) => ({
       subject,
@@ -104,7 +105,7 @@ function compareItems(sides: Pair<Items>, earlier: StateReport | undefined): Sta
   return { counts: [sides[0].size, sides[1].size], differences };
 }
 
-export type StateReports = Readonly<Record<StatePart, StateReport>>;
+type StateReports = Readonly<Record<StatePart, StateReport>>;
 
 /** With `earlier`, only differences that existed then count: one server notices every change before the other. */
 export function compareStates(
@@ -115,4 +116,30 @@ export function compareStates(
   const [a, b] = [itemsOf(states[0], setting), itemsOf(states[1], setting)];
   const part = (name: StatePart): StateReport => compareItems([a[name], b[name]], earlier?.[name]);
   return { targets: part('targets'), rules: part('rules'), alerts: part('alerts') };
+}
+
+/** The pause is shorter than common scrape intervals. Two readings alone would often find a flapping target different in both. */
+const recheck = { pauseMs: 5_000, totalMsMax: 120_000 } as const;
+
+const agree = (reports: StateReports): boolean =>
+  Object.values(reports).every(({ differences }) => differences.length === 0);
+
+/** Keeps the differences that last, without a break, for longer than one server may lag. `first` was read at `readMs`. */
+export async function lasting(
+  first: StateReports,
+  readMs: number,
+  setting: Pick<Setting, 'servers' | 'ignored' | 'lagMs'>,
+  { clock, progress }: { readonly clock: Clock; readonly progress: (text: string) => void },
+): Promise<StateReports> {
+  if (agree(first)) return first;
+  const endMs = readMs + Math.min(recheck.totalMsMax, setting.lagMs);
+  const seconds = Math.ceil((endMs - clock.monotonicMs()) / 1000);
+  if (seconds > 0)
+    progress(`Waiting ${seconds} s to see whether differences in targets, rules or alerts last`);
+  for (let reports = first; ; ) {
+    const leftMs = Math.max(0, endMs - clock.monotonicMs());
+    await delay(clock, Math.min(recheck.pauseMs, leftMs));
+    reports = compareStates(await both(setting.servers, readState), setting, reports);
+    if (leftMs <= recheck.pauseMs || agree(reports)) return reports;
+  }
 }
