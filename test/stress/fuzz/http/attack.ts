@@ -100,6 +100,8 @@ function judge(request: RawRequest, response: Awaited<ReturnType<typeof rawHttp>
   const what = `${method} ${path.slice(0, 200)} (${request.body?.length ?? 0} bytes)`;
   const isJson =
     response.headers.get('content-type') === 'application/json' && !response.headers.has('content-encoding');
+  const isCrossOriginChange = request.headers?.['Origin'] !== undefined && !['GET', 'HEAD'].includes(method);
+  if (response.status === 403 && isCrossOriginChange) return undefined;
   if (!statusesExpected.has(response.status))
     return `${response.status} ${what}: ${response.body.slice(0, 200)}`;
   if (response.status < 400 || !isJson || response.body === '') return undefined;
