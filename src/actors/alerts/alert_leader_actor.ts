@@ -223,7 +223,7 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         this.#step({ kind: 'commitFailed', record: message.record }, context);
         break;
       case 'view':
-        this.#view(message, nowMs);
+        settle(viewOf(this.#dispatcher, message, nowMs, this.#deps.externalUrl), message.replyTo);
         break;
     }
   }
@@ -292,10 +292,6 @@ class AlertLeaderBehavior implements Behavior<AlertLeaderMessage> {
         replyTo,
       );
     else replyTo.fail(new CodedError('bad_alerts', outcome.errors.join('; ')));
-  }
-
-  #view({ what, query, replyTo }: Extract<AlertLeaderMessage, { type: 'view' }>, nowMs: number): void {
-    settle(viewOf(this.#dispatcher, what, query, nowMs, this.#deps.externalUrl), replyTo);
   }
 
   #unheardOf(alerts: readonly StoredAlert[]): StoredAlert[] {

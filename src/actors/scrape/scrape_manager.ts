@@ -484,12 +484,11 @@ export class ScrapeManager {
   ): ScrapeLoop {
     const { clock, version } = this.#deps;
     const { pool, target } = running;
-    const { config } = pool;
     running.route = isLocal ? undefined : this.#createRoute(running);
     const shard = running.shard();
     return new ScrapeLoop({
       target,
-      config,
+      config: pool.config,
       metricRelabeler: pool.metricRelabeler,
       client: running.route ?? pool.client,
       clock,
@@ -497,17 +496,13 @@ export class ScrapeManager {
       version,
       clusterId: this.#view.clusterId,
       onNewSeries,
-      memory: {
-        mayGrow: pool.admission.mayGrow,
-        mayCache: pool.admission.mayCache,
-        isStored: this.#isStored,
-      },
+      memory: { ...pool.admission, isStored: this.#isStored },
       placement: () => this.#view.placedSince,
       sampleAgeMsMax: () => this.#sampleAgeMsMax,
       texts: this.#texts,
       sharedText: (text) => this.#hosted.store(shard)?.sharedText(text) ?? text,
       columns: this.#columns,
-      logFailure: (url, message) => pool.failureLog?.write(config.jobName, url, message),
+      logFailure: (url, message) => pool.failureLog?.write(pool.config.jobName, url, message),
     });
   }
 

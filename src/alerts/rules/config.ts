@@ -110,12 +110,8 @@ const rule = placed<RuleConfig>({
   annotations: field('annotations', decode.map(string)),
 });
 
-interface RawGroup {
-  readonly name: string;
-  readonly intervalMs: number;
-  readonly queryOffsetMs: number | undefined;
-  readonly limit: number;
-  readonly labels: Readonly<Record<string, string>>;
+interface RawGroup
+  extends Pick<GroupDefinition, 'name' | 'intervalMs' | 'queryOffsetMs' | 'limit' | 'labels'> {
   readonly partialData: string;
   readonly partialResponseStrategy: string;
   readonly evaluationDelayMs: number | undefined;

@@ -101,6 +101,7 @@ export class RuleGroup {
   readonly schedule: GroupSchedule;
   readonly queryOffsetMs: number;
   readonly rules: readonly Rule[];
+  readonly alertingRules: readonly AlertingRule[];
   readonly #options: RuleGroupOptions;
   readonly #deps: RuleGroupDeps;
   readonly #writer: ResultWriter;
@@ -134,6 +135,7 @@ export class RuleGroup {
         ? new RecordingRule({ config: rule, ...ofGroup })
         : new AlertingRule({ config: rule, ...ofGroup, externalLabels, externalUrl }),
     );
+    this.alertingRules = this.rules.filter((rule) => rule instanceof AlertingRule);
     for (const rule of this.alertingRules) rule.restored = !this.#restorePending;
     this.#writer = new ResultWriter(deps.append, deps.clock);
     this.#large = new LargeRules(deps.clock, this.schedule.intervalMs);
@@ -231,10 +233,6 @@ export class RuleGroup {
     } finally {
       this.#restorePending ||= !rule.restored;
     }
-  }
-
-  get alertingRules(): AlertingRule[] {
-    return this.rules.filter((rule) => rule instanceof AlertingRule);
   }
 
   /** For how long the group has failed to finish an evaluation within its interval. */
@@ -554,20 +552,13 @@ export class RuleGroup {
     if (!isHeartbeat(rule.labels)) this.#send(rule, step);
   }
 
-  #send(rule: AlertingRule, step: Step): void {
-    step.sends.push(this.#saveAndPost(rule, step));
-  }
-
   /** Saved first, so that the group's next node knows of every alert that was sent. */
-  async #saveAndPost(rule: AlertingRule, { slotMs, signal }: Step): Promise<void> {
-    const { shared } = this.#deps;
-    if (shared !== undefined) await shared.save(rule);
-    await this.#post(
-      rule,
-      rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs),
-      slotMs,
-      signal,
-    );
+  #send(rule: AlertingRule, { slotMs, signal, sends }: Step): void {
+    const post = async (): Promise<void> => {
+      const due = rule.alertsToSend(slotMs, this.#options.resendDelayMs, this.schedule.intervalMs);
+      await this.#post(rule, due, slotMs, signal);
+    };
+    sends.push(this.#deps.shared?.save(rule).then(post) ?? post());
   }
 
   /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */

@@ -30,8 +30,7 @@ const views = { alerts: alertsView, groups: alertGroupsView, delivery: deliveryV
 
 export async function viewOf(
   dispatcher: Dispatcher,
-  what: AlertsViewKind,
-  query: AlertsViewQuery,
+  { what, query }: { readonly what: AlertsViewKind; readonly query: AlertsViewQuery },
   nowMs: number,
   externalUrl: string,
 ): Promise<unknown> {

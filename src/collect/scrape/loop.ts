@@ -218,7 +218,7 @@ export class ScrapeLoop {
     this.#deps.logFailure?.(this.target.url, response.message);
     // The time that the nodes take to test their routes after a timeout is not the target's.
     const sinceMs = Math.max(startedAtMs, this.#deps.clock.monotonicMs() - this.target.timeoutMs);
-    return this.#failed(this.#collector(timestampMs), timestampMs, sinceMs, bodyBytes, response);
+    return this.#finish(this.#collector(timestampMs), timestampMs, sinceMs, bodyBytes, response);
   }
 
   async #get(
@@ -244,9 +244,8 @@ export class ScrapeLoop {
 
   /** A scrape that fails without being tried, such as when the job's target_limit is exceeded. */
   fail(timestampMs: number, reason: string): ScrapeResult {
-    const startedAtMs = this.#deps.clock.monotonicMs();
     const error = new ScrapeError('target', reason);
-    return this.#failed(this.#collector(timestampMs), timestampMs, startedAtMs, 0, error);
+    return this.#finish(this.#collector(timestampMs), timestampMs, this.#deps.clock.monotonicMs(), 0, error);
   }
 
   /**
@@ -287,7 +286,7 @@ export class ScrapeLoop {
     if (isDisplaced && this.#lastKept > fewSeriesMax) await run.ticket?.awaitCreation(run.signal);
     const collector = this.#collector(timestampMs);
     if (contentType === this.#format?.contentType && this.#standing?.take(body, collector) === true)
-      return this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
+      return this.#finish(collector, timestampMs, startedAtMs, body.length);
     try {
       // An empty body is a successful scrape, whatever its content type.
       if (body.length > 0) await this.#parse(body, contentType, collector, run);
@@ -295,22 +294,21 @@ export class ScrapeLoop {
       // The caller that cancelled the scrape may have ended the loop already.
       if (run.signal?.aborted === true) throw error;
       if (!(error instanceof CodedError)) throw error;
-      return this.#failed(collector, timestampMs, startedAtMs, body.length, error);
+      return this.#finish(collector, timestampMs, startedAtMs, body.length, error);
     }
-    const addStale = (series: number): void => collector.addStale(series);
     if (body.length > 0) {
-      this.#cache.commit(addStale);
+      this.#cache.commit((series) => collector.addStale(series));
       this.metadata.scrapeDone();
-    } else this.#abandon(addStale);
-    const result = this.#finish(collector, timestampMs, startedAtMs, body.length, undefined);
+    } else this.#abandon(collector);
+    const result = this.#finish(collector, timestampMs, startedAtMs, body.length);
     if (this.#format?.format !== 'protobuf')
       this.#standing?.note(body, collector.isRepeated && !collector.isOverdrawn && this.metadata.isSettled);
     return result;
   }
 
   /** Marks all series of the last successful scrape stale. */
-  #abandon(addStale: (series: number) => void): void {
-    this.#cache.abandon(addStale);
+  #abandon(collector: ScrapeCollector): void {
+    this.#cache.abandon((series) => collector.addStale(series));
     this.#standing?.forget();
   }
 
@@ -366,29 +364,21 @@ export class ScrapeLoop {
     if (collector.isOverBucketLimit) metrics.exceededBucketLimit.inc();
   }
 
-  #failed(
-    collector: ScrapeCollector,
-    timestampMs: number,
-    startedAtMs: number,
-    bodyBytes: number,
-    error: unknown,
-  ): ScrapeResult {
-    collector.discard();
-    this.#abandon((series) => collector.addStale(series));
-    return this.#finish(collector, timestampMs, startedAtMs, bodyBytes, error);
-  }
-
   #finish(
     collector: ScrapeCollector,
     timestampMs: number,
     startedAtMs: number,
     bodyBytes: number,
-    error: unknown,
+    error?: Error,
   ): ScrapeResult {
+    const isUp = error === undefined;
+    if (!isUp) {
+      collector.discard();
+      this.#abandon(collector);
+    }
     const { counts, unconfirmed } = collector;
     const seriesAdded = unconfirmed === undefined ? counts.seriesAdded : undefined;
     const durationMs = this.#deps.clock.monotonicMs() - startedAtMs;
-    const isUp = error === undefined;
     this.#lastKept = counts.kept;
     this.#lastPlacement = this.#deps.placement?.();
     this.#report.write({ isUp, durationMs, ...counts, seriesAdded, bodyBytes }, (index, labels, value) =>

@@ -5,6 +5,7 @@ import {
   httpUrl,
   integration,
   type NotifierConfig,
+  named,
   type Pending,
   withSlash,
 } from '../config_common.ts';
@@ -43,13 +44,9 @@ const victorOpsConfig: Decoder<Pending<VictorOpsConfig>> = integration<VictorOps
     apiUrl: field('api_url', httpUrl),
     routingKey: field('routing_key', string),
     messageType: field('message_type', string, 'CRITICAL'),
-    stateMessage: field('state_message', string, '{{ template "victorops.default.state_message" . }}'),
-    entityDisplayName: field(
-      'entity_display_name',
-      string,
-      '{{ template "victorops.default.entity_display_name" . }}',
-    ),
-    monitoringTool: field('monitoring_tool', string, '{{ template "victorops.default.monitoring_tool" . }}'),
+    stateMessage: field('state_message', string, named('victorops.default.state_message')),
+    entityDisplayName: field('entity_display_name', string, named('victorops.default.entity_display_name')),
+    monitoringTool: field('monitoring_tool', string, named('victorops.default.monitoring_tool')),
     customFields: field('custom_fields', map(string)),
   },
   check(own, report) {
