@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
-import { DeterministicScheduler } from '../../lib/runtime/testing/index.ts';
 import { both, Server } from './server.ts';
 import { compareStates, lasting, readState, type State, usualIntervals } from './state.ts';
 
@@ -55,8 +56,7 @@ test('an ignored job does not set the lag', () => {
 
 test('a target that flaps is no lasting difference, even if it differs at both ends of the lag', async () => {
   const differing = async (isUpAt: (timeMs: number) => boolean) => {
-    const scheduler = new DeterministicScheduler(1);
-    const { clock } = scheduler;
+    const clock = new VirtualClock();
     const server = (isUp: () => boolean) => {
       const ask = async () => {
         const { targets, groups } = state(isUp() ? 'up' : 'down', 'up', {});
@@ -68,7 +68,7 @@ test('a target that flaps is no lasting difference, even if it differs at both e
     const setting = { servers, ignored: [], lagMs: 60_000 };
     const first = compareStates(await both(servers, readState), setting);
     const reports = lasting(first, 0, setting, { clock, progress: () => undefined });
-    await scheduler.runFor(61_000);
+    while (clock.runNext()) await setImmediate();
     return (await reports).targets.differences.length;
   };
   assert.equal(await differing((timeMs) => timeMs > 20_000 && timeMs < 30_000), 0);
