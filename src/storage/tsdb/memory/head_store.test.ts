@@ -182,6 +182,25 @@ class RowTaker {
   }
 }
 
+test('series that came at once are not compressed at once: each scrape has its share', () => {
+  const head = newHead();
+  // One series on each of the default 32 shards, so a tail of 16 samples is full for two of them at each scrape.
+  const refs = Array.from({ length: 32 }, (_, shard) => head.ref(shard, series(shard)));
+  const compressedByScrape = Array.from(
+    { length: 49 },
+    (_, scrape) =>
+      refs.filter((ref) => {
+        const before = head.memory().chunksLive;
+        assert.equal(
+          head.append(ref, scrape * 15_000, Float64Array.of(Math.sqrt(scrape + ref + 2)), 0),
+          Verdict.ok,
+        );
+        return head.memory().chunksLive !== before;
+      }).length,
+  );
+  assert.deepEqual(compressedByScrape, [0, ...Array(48).fill(2)]);
+});
+
 test('series stay in rows after a change of epoch, and each sample keeps its own', () => {
   const head = newHead();
   const refs = Int32Array.of(head.ref(1, series(0)));

@@ -10,8 +10,8 @@
  *   u32    u32     u16      src/storage/tsdb/codec
  * ```
  *
- * A series' first full chunk is shorter, by a number of tails that differs from shard to shard. Otherwise the short chunks
- * of all series that came at once would be joined at once, and the slab would have to hold all of them before.
+ * A series' first tail and first full chunk are shorter, by amounts that differ from shard to shard. Otherwise all series that
+ * came at once would be compressed at once, which stalls writes, and the slab would have to hold all their short chunks before a join.
  */
 import { ByteWriter } from '../../../lib/base/index.ts';
 import { decodeValues, encodeValueWords } from '../codec/values.ts';
@@ -57,7 +57,7 @@ export class SampleChunks {
     const timeMs = times[timeAt] as number;
     let count = page.tailCount[i] as number;
     let delta = timeMs - (page.tailBaseMs[i] as number);
-    if (count === tailSamples || (count > 0 && delta > deltaMaxMs)) {
+    if (isTailFull(page, i, count) || (count > 0 && delta > deltaMaxMs)) {
       this.flush(page, i);
       count = 0;
     }
@@ -295,6 +295,11 @@ export class SampleChunks {
       chunk = next;
     }
   }
+}
+
+function isTailFull(page: SeriesPage, i: number, count: number): boolean {
+  const firstTailSamples = tailSamples - ((page.shard[i] as number) & (tailSamples - 1));
+  return count === tailSamples || (count === firstTailSamples && page.lastChunk[i] === 0);
 }
 
 /** How many tails the series' next full chunk has before the last one. */
