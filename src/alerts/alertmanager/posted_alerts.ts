@@ -40,7 +40,12 @@ export function parseTime(value: unknown, what: string): number | undefined {
 const parseStart = rememberLast((value: unknown) => parseTime(value, 'startsAt'));
 const parseEnd = rememberLast((value: unknown) => parseTime(value, 'endsAt'));
 
-function parseAlert(value: unknown, nowMs: number, timeoutMs: number, isFromRule: boolean): StoredAlert {
+function parseAlert(
+  value: unknown,
+  nowMs: number,
+  resolveTimeoutMs: number,
+  isFromRule: boolean,
+): StoredAlert {
   if (typeof value !== 'object' || value === null) throw new BadAlertError('an alert must be an object');
   const posted = value as Readonly<Record<string, unknown>>;
   const labels = Labels.fromPairs(textRecord(posted['labels'], 'labels'));
@@ -49,7 +54,7 @@ function parseAlert(value: unknown, nowMs: number, timeoutMs: number, isFromRule
   // Nodes follow a step of the clock at different moments, so a rule's node may be far behind this one.
   if (posted['isFiring'] === true && givenEndMs !== undefined && givenEndMs <= nowMs) givenEndMs = undefined;
   const startsAtMs = parseStart(posted['startsAt']) ?? givenEndMs ?? nowMs;
-  const endsAtMs = givenEndMs ?? nowMs + timeoutMs;
+  const endsAtMs = givenEndMs ?? nowMs + resolveTimeoutMs;
   if (endsAtMs < startsAtMs) throw new BadAlertError('start time must be before end time');
   const generatorUrl = posted['generatorURL'];
   return {
