@@ -8,7 +8,7 @@ import {
   noteStreamed,
 } from '../../lib/base/index.ts';
 import { runtimeErrorCodes } from '../../lib/runtime/index.ts';
-import type { ClusterView } from '../shards/index.ts';
+import { actorErrorCodes, type ClusterView } from '../shards/index.ts';
 import {
   type BlockIntake,
   type BlockOptions,
@@ -28,8 +28,8 @@ export function warnUnstored(log: Logger, shard: number, error: unknown): void {
   const code = error instanceof CodedError ? error.code : undefined;
   // The store has logged that its disk refuses writes.
   if (code === 'store_failed') return;
-  // The node is stopping, or the shard has left it.
-  if (code === runtimeErrorCodes.stopped || isSplitError(error)) return;
+  // The node is stopping, or the shard has moved.
+  if (code === runtimeErrorCodes.stopped || code === actorErrorCodes.notOwner || isSplitError(error)) return;
   log.warn({ shard, err: errorText(error) }, 'Failed to store replicated samples');
 }
 

@@ -1,6 +1,7 @@
 /** Stores the frames that a ShardActor receives: from the owner, or from a node that hands off to the owner. */
 
-import { ByteReader, type Logger } from '../../lib/base/index.ts';
+import { ByteReader, CodedError, type Logger } from '../../lib/base/index.ts';
+import { actorErrorCodes } from '../shards/index.ts';
 import { type BlockCopy, hasStamp, readStampVector, type ShardStore } from '../tsdb/index.ts';
 import { BlockReceiver, blockOriginOf, warnUnstored } from './block_receiver.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
@@ -53,7 +54,10 @@ export class FrameReceiver {
     let isUnknown = false;
     for (const frame of frames) {
       if (blockKinds.has(frame.kind))
-        status = await this.#blocks.take(frame, 0, { origin: blockOriginOf(frame) });
+        status = await this.#blocks.take(frame, 0, {
+          origin: blockOriginOf(frame),
+          passOn: async () => this.#assertSenderOwns(frame),
+        });
       else if (frame.kind === 'begin') isUnknown = !this.#begin(frame) || isUnknown;
       else {
         // A later frame may begin the next stream, so the rest is read anyway.
@@ -69,6 +73,16 @@ export class FrameReceiver {
     if (isUnknown) return 'unknownStream';
     this.#forgetGoneSeries();
     return status;
+  }
+
+  /**
+   * A block may outlast its epoch on the way to the disk. Its record then never follows, so no stamp would stand for it,
+   * and as the next owner this replica would leave it out of its syncs.
+   */
+  #assertSenderOwns({ shard, epoch }: ReplicaFrame): void {
+    const { view } = this.#deps;
+    if (view.owns(shard) || (view.table.shards[shard]?.epoch ?? 0) > epoch)
+      throw new CodedError(actorErrorCodes.notOwner, `the sender no longer owns shard ${shard}`);
   }
 
   /** False if this replica no longer has the stamps that it reported. */
