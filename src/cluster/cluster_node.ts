@@ -217,6 +217,7 @@ export class ClusterNode implements AllParts {
       },
       beforePersist: () => this.shards.followRecovery(),
       onSoleVoterLost: (nodeId) => disk.noteSoleVoter(nodeId),
+      onAbstains: () => this.#membership.setMeta({ hasOldTable: true }),
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');
@@ -245,8 +246,9 @@ export class ClusterNode implements AllParts {
 
   #stateChanged(applied: ReadonlySet<ControlChange> = new Set()): void {
     const changes = this.shards.withCommittedTable(applied);
-    if (this.shards.committed !== undefined && this.members.get(this.nodeId)?.meta.lacksState === true)
-      this.#membership.setMeta({ lacksState: false });
+    const own = this.members.get(this.nodeId)?.meta;
+    if (this.shards.committed !== undefined && (own?.lacksState === true || own?.hasOldTable === true))
+      this.#membership.setMeta({ lacksState: false, hasOldTable: false });
     for (const change of changes) {
       if (change === 'table') this.shards.tableChanged();
       else if (change === 'members') this.events.notify((hooks) => hooks.onMembers?.(this.members.all()));

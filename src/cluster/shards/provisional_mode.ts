@@ -159,16 +159,19 @@ export class ProvisionalMode {
     this.#reachable.update(false);
   }
 
-  /** A member without state has no table to work by, so the shards that it was given would lie idle. */
+  /**
+   * A member without state has no table to work by, so the shards that it was given would lie idle. One with an old table
+   * would look for its work in other shards than it was given, so it works only if no other member can.
+   */
   #workers(works: (member: Member) => boolean): readonly string[] {
     const members = this.#deps.members();
-    const able = new Set(
-      members.filter((one) => one.meta.lacksState !== true && works(one)).map(({ meta }) => meta.id),
+    const owners = this.#reachable.owners();
+    const able = members.filter(
+      (one) => owners.includes(one.meta.id) && one.meta.lacksState !== true && works(one),
     );
-    return withRoom(
-      this.#reachable.owners().filter((id) => able.has(id)),
-      members,
-    );
+    const current = able.filter(({ meta }) => meta.hasOldTable !== true);
+    const ids = (current.length > 0 ? current : able).map(({ meta }) => meta.id);
+    return withRoom(ids.sort(), members);
   }
 
   async #begin(): Promise<void> {

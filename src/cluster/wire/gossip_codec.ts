@@ -27,6 +27,7 @@ const holdVersion = 'hold-version';
 const starting = 'starting';
 const memoryLow = 'memory-low';
 const splitStalled = 'split-stalled';
+const oldTable = 'old-table';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -72,6 +73,7 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
       ...(meta.isStarting === true ? [starting] : []),
       ...(meta.isMemoryLow === true ? [memoryLow] : []),
       ...(meta.isSplitStalled === true ? [splitStalled] : []),
+      ...(meta.hasOldTable === true ? [oldTable] : []),
     ],
   };
 }
@@ -181,6 +183,7 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.capabilities.includes(starting) ? { isStarting: true } : {}),
     ...(wire.capabilities.includes(memoryLow) ? { isMemoryLow: true } : {}),
     ...(wire.capabilities.includes(splitStalled) ? { isSplitStalled: true } : {}),
+    ...(wire.capabilities.includes(oldTable) ? { hasOldTable: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
     streamPorts,

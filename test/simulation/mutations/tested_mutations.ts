@@ -487,6 +487,20 @@ export const testedMutations: readonly Mutation[] = [
       'every tick',
     ],
     [
+      'a block outlasts its epoch',
+      'storage/replication/frame_receiver',
+      'async () => this.#assertSenderOwns(frame)',
+      'undefined',
+      'gets an import',
+    ],
+    [
+      'a node with an old table is given shards',
+      'cluster/shards/provisional_mode',
+      'meta.hasOldTable !== true',
+      'true',
+      'no shard idle',
+    ],
+    [
       'deleted scrapes are a gap',
       'actors/scrape/scrape_gaps',
       'this.#deps.view.deletions.after(0)',

@@ -3,11 +3,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ClockMonitor } from '../../../../../src/cluster/clocks/clock_monitor.ts';
+import type { ShardEntry } from '../../../../../src/cluster/index.ts';
 import { encodeRemoteWrite } from '../../../../../src/formats/remote/testing/encode_write.ts';
+import { Labels } from '../../../../../src/lib/model/index.ts';
 import { ReplicaPeer } from '../../../../../src/storage/replication/replica_peer.ts';
+import { BlockIntake } from '../../../../../src/storage/tsdb/block/copy/block_intake.ts';
 import { type ClusterShape, VirtualCluster } from '../../simulator/cluster.ts';
 import { ledgerBatch } from '../../simulator/ledger.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
+import { transferClient } from '../../simulator/workload/bulk.ts';
 
 const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
 
@@ -90,4 +94,64 @@ test('a node that wakes cut off warns that its shard table may be old', () =>
       instant: true,
     });
     assert.match(String(warnings), /has no quorum/);
+  }));
+
+test('a returning replica gets an import that was on its way to the next owner when the owner died', ({
+  mock,
+}) =>
+  stage({ nodes: 5, copies: 3, shards: 1 }, async (cluster) => {
+    const entry = () => cluster.table.shards[0] as ShardEntry;
+    await cluster.whole();
+    const replica = (at: number) => cluster.node(entry().replicas[at] ?? '');
+    const [owner, next, away] = [replica(0), replica(1), replica(2)];
+    away.pause();
+    await cluster.until('it is out of sync', () => !entry().inSync.includes(away.id));
+    let asked = owner;
+    const { end } = BlockIntake.prototype;
+    mock.method(
+      BlockIntake.prototype,
+      'end',
+      async function (this: BlockIntake, head?: Uint8Array) {
+        owner.kill();
+        await cluster.until('the shard has moved', () => entry().owner === next.id);
+        await cluster.pause(500);
+        // The client repeats the import after the block has arrived.
+        return end.call(this, head).finally(() => (asked = next));
+      },
+      { times: 1 },
+    );
+    const writer = (await transferClient(cluster, () => asked)).writer();
+    const nowMs = cluster.world.clock.nowMs();
+    await writer.add({
+      labels: Labels.fromRecord({ __name__: 'imported' }),
+      timestamps: Float64Array.of(nowMs - 86_400_000),
+      values: Float64Array.of(1),
+    });
+    await writer.flush();
+    away.resume();
+    await cluster.until('it is in sync again', () => entry().inSync.includes(away.id));
+    assert.equal((await away.copyOf(0, nowMs)).length, 1);
+  }));
+
+test('without a quorum, a node that starts from an older copy of its disk leaves no shard idle', () =>
+  stage({ targets: 8 }, async (cluster, node) => {
+    const [other, third] = cluster.nodes.filter((one) => one !== node) as [VirtualNode, VirtualNode];
+    const owns = (): boolean => cluster.table.shards.some(({ owner }) => owner === node.id);
+    await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(0));
+    await node.stop();
+    const copy = node.disk.copy();
+    await node.start();
+    await cluster.whole();
+    await cluster.until('it owns shards again', owns);
+    await cluster.pause(10_000);
+    node.loseDisk(copy);
+    third.kill();
+    await cluster.until('the quorum is lost', () => other.cluster?.raft.lacksQuorum === true);
+    await node.start();
+    await cluster.pause(15_000);
+    assert.equal(other.cluster?.raft.lacksQuorum, true);
+    const nowMs = cluster.world.clock.nowMs();
+    for (const [i, entry] of [other, node].entries())
+      assert.equal((await entry.ingest(ledgerBatch(instances, nowMs + i))).unavailable, 0);
+    await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(nowMs));
   }));
