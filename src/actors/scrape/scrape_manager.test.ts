@@ -198,20 +198,39 @@ test('a target that moves while it is being scraped finishes and stores that scr
   assert.equal(world.scrapes.length, 1);
 });
 
-test('a target that disappears writes no markers itself, and its scrape in flight is cancelled', async () => {
+for (const [change, apply] of Object.entries({
+  'is removed': (world: World) => world.assign([]),
+  'loses its job': (world: World) => world.configure(),
+}))
+  test(`a target that ${change} stores its scrape in flight, and writes no markers itself`, async () => {
+    const world = await new World().begin('t:1');
+    world.isHanging = true;
+    await world.run(intervalMs);
+    await apply(world);
+    await world.run(1);
+    world.respond();
+    await world.run(intervalMs * 3);
+    assert.deepEqual(
+      world.take().filter((line) => /^(m|up) /.test(line)),
+      ['m 1', 'up 1'],
+    );
+    assert.deepEqual(
+      world.leases.map((call) => call.split(' ')[0]),
+      ['open', 'close', 'wrote'],
+    );
+    assert.deepEqual(world.world.system.paths, []);
+  });
+
+test('a reload that changes a job stores the scrapes in flight, and then closes their client', async () => {
   const world = await new World().begin('t:1');
-  await world.run(intervalMs);
-  world.take();
   world.isHanging = true;
   await world.run(intervalMs);
-  world.assign([]);
-  await world.run(intervalMs * 3);
-  assert.deepEqual(world.take(), []);
-  assert.deepEqual(
-    world.leases.map((call) => call.split(' ')[0]),
-    ['open', 'wrote', 'close'],
-  );
-  assert.deepEqual(world.world.system.paths, []);
+  await world.configure({ ...config, sampleLimit: 100 });
+  await world.run(1);
+  assert.equal(world.closed, 0);
+  world.respond();
+  await world.run(1);
+  assert.deepEqual([world.take().filter((line) => line.startsWith('up ')), world.closed], [['up 1'], 1]);
 });
 
 test('a target with a new address or interval is the same writer, and is never without a lease', async () => {

@@ -122,8 +122,8 @@ export class ScrapeManager {
   #readmission: Timer | undefined;
   readonly #hints = new RouteHints();
   #jobs = new Map<string, Job>();
-  /** Targets that another node has taken over, and that are finishing a scrape. */
-  readonly #moved = new Set<RunningTarget>();
+  /** Targets that have moved, changed or gone, and that are finishing a scrape. */
+  readonly #retired = new Set<RunningTarget>();
   /** By shard, in the last table. */
   #owners: readonly string[] = [];
   /** The former owners of the shards that this node has taken over, until their targets have arrived. */
@@ -269,6 +269,7 @@ export class ScrapeManager {
     for (const [name, job] of before) {
       if (this.#jobs.has(name)) continue;
       for (const running of job.running.values()) this.#stop(running);
+      job.running.clear();
       for (const metric of [poolTargets, poolTargetLimit]) metric.remove({ scrape_job: name });
     }
     for (const pool of pools) this.#closeIfUnused(pool);
@@ -317,7 +318,7 @@ export class ScrapeManager {
   /** Starts no further scrape, and resolves when those in flight are stored. */
   drain(): Promise<void> {
     const scraping = (): RunningTarget[] =>
-      [...this.#allRunning(), ...this.#moved].filter(({ status }) => status.isScraping);
+      [...this.#allRunning(), ...this.#retired].filter(({ status }) => status.isScraping);
     const abandon = (): void => {
       for (const target of scraping()) this.#kill(target);
     };
@@ -506,19 +507,16 @@ export class ScrapeManager {
     });
   }
 
-  /** Only a target that moved to another node finishes its scrape. An old address would time out and report `up` 0. */
+  /** The target finishes its scrape, as in Prometheus. `hasMoved`: another node has taken it over. */
   #stop(running: RunningTarget, hasMoved = false): void {
     running.lease.close();
     running.hasMoved = hasMoved;
-    if (!hasMoved) this.#kill(running);
-    else {
-      this.#moved.add(running);
-      running.actor.tell({ type: 'moved' });
-    }
+    this.#retired.add(running);
+    running.actor.tell({ type: 'retire' });
   }
 
   #stopped(job: Job, key: TargetKey, running: RunningTarget): void {
-    this.#moved.delete(running);
+    this.#retired.delete(running);
     if (running.loop === undefined) job.assigned.unscraped--;
     running.pool.actors--;
     this.#closeIfUnused(running.pool);

@@ -112,7 +112,7 @@ test('a target that has moved is not scraped again after its actor fails', async
   });
   const actor = system.spawn(targetProps(deps), 'target');
   await scheduler.runFor(intervalMs);
-  actor.tell({ type: 'moved' });
+  actor.tell({ type: 'retire' });
   await scheduler.runFor(10);
   fail(new TypeError('bug'));
   await scheduler.runFor(intervalMs * 3);
@@ -276,7 +276,7 @@ test('a target that has moved leaves the queue for new series', async () => {
     new Promise(() => ticket?.awaitCreation(signal).catch(() => (hasLeft = true)));
   const actor = system.spawn(targetProps(depsOf(scrape, { admission })), 'target');
   await scheduler.runFor(intervalMs);
-  actor.tell({ type: 'moved' });
+  actor.tell({ type: 'retire' });
   await scheduler.runFor(2_000);
   assert.equal(hasLeft, false);
   await scheduler.runFor(2_000);

@@ -28,8 +28,8 @@ export type TargetMessage =
   | { readonly type: 'sent' }
   | { readonly type: 'scraped'; readonly result: ScrapeResult }
   | { readonly type: 'failed'; readonly error: unknown }
-  /** Another node scrapes the target from now on. */
-  | { readonly type: 'moved' }
+  /** The target has moved, changed or gone: the scrape in flight is its last. */
+  | { readonly type: 'retire' }
   /** The former owner has missed the last scheduled scrape. */
   | { readonly type: 'catchUp' };
 
@@ -73,7 +73,7 @@ export interface TargetDeps {
 
 /** The state that survives a restart of the actor. */
 interface TargetLife {
-  hasMoved: boolean;
+  isRetired: boolean;
   /** Cleared at the first start. */
   sinceMs: number | undefined;
 }
@@ -92,7 +92,7 @@ const copiedBytesMax = 32 * 2 ** 20;
 /** `rate()` needs two scrapes after a skipped one, and a recording rule another interval to pass its result on. */
 const recoveryIntervals = 2.5;
 
-const movedWaitMs = 3_000;
+const retiredWaitMs = 3_000;
 
 const sent = (): TargetMessage => ({ type: 'sent' });
 
@@ -124,7 +124,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   started(context: ActorContext<TargetMessage>): void {
-    if (this.#life.hasMoved) context.stopSelf();
+    if (this.#life.isRetired) context.stopSelf();
     else this.#schedule(context, 0, this.#life.sinceMs);
     this.#life.sinceMs = undefined;
   }
@@ -157,8 +157,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
         this.#scraped(message.result, context);
         this.#afterScrape(context);
         break;
-      case 'moved':
-        this.#moved(context);
+      case 'retire':
+        this.#retire(context);
         break;
       case 'failed':
         this.#failed(message.error, context);
@@ -182,16 +182,16 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   /**
-   * A target that has moved finishes its scrape, but does not stay in the queue for new series. That would double the work
-   * of an overloaded job, and go on after the target is removed, which only its new owner learns.
+   * The target finishes its scrape, but does not stay in the queue for new series. That would double the work of an
+   * overloaded job, and go on after the target is removed.
    */
-  #moved(context: ActorContext<TargetMessage>): void {
-    const givesUp = this.#life.hasMoved && this.#ticket?.isAwaitingCreation() === true;
-    this.#life.hasMoved = true;
+  #retire(context: ActorContext<TargetMessage>): void {
+    const givesUp = this.#life.isRetired && this.#ticket?.isAwaitingCreation() === true;
+    this.#life.isRetired = true;
     context.cancelTimer('scrape');
     if (givesUp) this.#deps.admission.refused(this.#bodyBytes);
     if (givesUp || !this.#deps.status.isScraping) context.stopSelf();
-    else context.startTimer('moved', movedWaitMs, { type: 'moved' });
+    else context.startTimer('retire', retiredWaitMs, { type: 'retire' });
   }
 
   /** Whether this node holds up an earlier scrape. The wait for a slow target does not count, since that is a measurement. */
@@ -203,7 +203,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   get #isOver(): boolean {
     const { drain, isDemoted } = this.#deps;
-    return drain?.isDraining === true || this.#life.hasMoved || isDemoted?.() === true;
+    return drain?.isDraining === true || this.#life.isRetired || isDemoted?.() === true;
   }
 
   #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
@@ -284,7 +284,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #afterScrape(context: ActorContext<TargetMessage>): void {
     const deferredMs = this.#deferredMs;
     this.#deferredMs = undefined;
-    if (this.#life.hasMoved) context.stopSelf();
+    if (this.#life.isRetired) context.stopSelf();
     else if (deferredMs !== undefined) this.#scrape(deferredMs, context);
   }
 
@@ -333,8 +333,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
             status.missing = undefined;
           onStored(result.timestampMs);
         }
-        // After a move, the new owner may have made the same scrape.
-        if (!this.#life.hasMoved) this.#noteRefused(result, outcome, context);
+        // Its successor may have made the same scrape.
+        if (!this.#life.isRetired) this.#noteRefused(result, outcome, context);
       },
       (error: unknown) => {
         count(-1);
@@ -414,7 +414,7 @@ export function refusedSamples(
 }
 
 export function targetProps(deps: TargetDeps): ActorProps<TargetMessage> {
-  const life: TargetLife = { hasMoved: false, sinceMs: deps.sinceMs };
+  const life: TargetLife = { isRetired: false, sinceMs: deps.sinceMs };
   return {
     kind: 'target',
     group: deps.admission.job,
