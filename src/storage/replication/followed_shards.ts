@@ -7,6 +7,7 @@ import { warnUnstored } from './block_receiver.ts';
 import { blockKinds, decodeFrames, encodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import type { LossTracker } from './repair/loss_tracker.ts';
 import type { Replication } from './replication.ts';
+import { isStale } from './stale_frame.ts';
 import { emptyReplica, type Probe, type ProbeResult, respondToProbes } from './sync/probe.ts';
 import type { TransferGuard } from './transfer_guard.ts';
 
@@ -141,7 +142,7 @@ export class FollowedShards {
     const isCurrent = (frame: ReplicaFrame): boolean =>
       frame.epoch === table.shards[shard]?.epoch &&
       (frame.lastDeletion ?? 0) <= deletions.last &&
-      !this.#isStale(frame);
+      !isStale(this.#view, frame);
     if (isSplitting || this.#clogged.has(lane) || !frames.every(isCurrent)) return undefined;
     return this.#deps.replication.running.get(shard)?.follow(frames);
   }
@@ -160,7 +161,7 @@ export class FollowedShards {
     if (isAhead()) await this.#view.changed(newerTableMs);
     if (isAhead()) return 'failed';
     const isHandoff = frames[0]?.kind === 'handOver';
-    if (!isHandoff && frames.some((frame) => this.#isStale(frame))) return 'stale';
+    if (!isHandoff && frames.some((frame) => isStale(this.#view, frame))) return 'stale';
     if (this.#clogged.has(lane)) return 'failed';
     let reserved: Ticket | undefined;
     try {
@@ -195,15 +196,6 @@ export class FollowedShards {
     const bytes = frames.reduce((sum, frame) => sum + frame.bytes.length, 0);
     const isStored = frames.some(({ kind }) => kind === 'piece' || kind === 'headPart');
     return isStored || bytes > unguardedBytesMax ? bytes : 0;
-  }
-
-  /** Whether this node knows of a later epoch, or is not a follower in this one. */
-  #isStale({ shard, epoch }: ReplicaFrame): boolean {
-    const entry = this.#view.table.shards[shard];
-    if (entry === undefined) return true;
-    const { self } = this.#view;
-    const isReplica = entry.inSync.includes(self) || entry.replicas.includes(self);
-    return entry.epoch > epoch || entry.owner === self || !isReplica;
   }
 }
 

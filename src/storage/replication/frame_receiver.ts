@@ -6,6 +6,7 @@ import { type BlockCopy, hasStamp, readStampVector, type ShardStore } from '../t
 import { BlockReceiver, blockOriginOf, warnUnstored } from './block_receiver.ts';
 import { blockKinds, type FrameStatus, type ReplicaFrame } from './frames.ts';
 import { type InboundDeps, InboundStream } from './inbound_stream.ts';
+import { isStale } from './stale_frame.ts';
 
 /** A replica that was down for long receives thousands of records at once; other work gets a turn after this many. */
 const appendsAtOnce = 250;
@@ -56,7 +57,7 @@ export class FrameReceiver {
       if (blockKinds.has(frame.kind))
         status = await this.#blocks.take(frame, 0, {
           origin: blockOriginOf(frame),
-          passOn: async () => this.#assertSenderOwns(frame),
+          passOn: async () => this.#assertCurrent(frame),
         });
       else if (frame.kind === 'begin') isUnknown = !this.#begin(frame) || isUnknown;
       else {
@@ -79,10 +80,12 @@ export class FrameReceiver {
    * A block may outlast its epoch on the way to the disk. Its record then never follows, so no stamp would stand for it,
    * and as the next owner this replica would leave it out of its syncs.
    */
-  #assertSenderOwns({ shard, epoch }: ReplicaFrame): void {
-    const { view } = this.#deps;
-    if (view.owns(shard) || (view.table.shards[shard]?.epoch ?? 0) > epoch)
-      throw new CodedError(actorErrorCodes.notOwner, `the sender no longer owns shard ${shard}`);
+  #assertCurrent(frame: ReplicaFrame): void {
+    if (isStale(this.#deps.view, frame))
+      throw new CodedError(
+        actorErrorCodes.notOwner,
+        `this node no longer follows the sender in shard ${frame.shard}`,
+      );
   }
 
   /** False if this replica no longer has the stamps that it reported. */

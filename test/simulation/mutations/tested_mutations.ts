@@ -489,7 +489,7 @@ export const testedMutations: readonly Mutation[] = [
     [
       'a block outlasts its epoch',
       'storage/replication/frame_receiver',
-      'async () => this.#assertSenderOwns(frame)',
+      'async () => this.#assertCurrent(frame)',
       'undefined',
       'gets an import',
     ],
