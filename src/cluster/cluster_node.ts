@@ -217,7 +217,6 @@ export class ClusterNode implements AllParts {
       },
       beforePersist: () => this.shards.followRecovery(),
       onSoleVoterLost: (nodeId) => disk.noteSoleVoter(nodeId),
-      onAbstains: () => this.#membership.setMeta({ hasOldTable: true }),
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');
@@ -246,9 +245,8 @@ export class ClusterNode implements AllParts {
 
   #stateChanged(applied: ReadonlySet<ControlChange> = new Set()): void {
     const changes = this.shards.withCommittedTable(applied);
-    const own = this.members.get(this.nodeId)?.meta;
-    if (this.shards.committed !== undefined && (own?.lacksState === true || own?.hasOldTable === true))
-      this.#membership.setMeta({ lacksState: false, hasOldTable: false });
+    if (this.shards.committed !== undefined && this.members.get(this.nodeId)?.meta.lacksState === true)
+      this.#membership.setMeta({ lacksState: false });
     for (const change of changes) {
       if (change === 'table') this.shards.tableChanged();
       else if (change === 'members') this.events.notify((hooks) => hooks.onMembers?.(this.members.all()));

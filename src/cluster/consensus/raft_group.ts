@@ -44,8 +44,6 @@ export interface RaftGroupHooks {
   beforePersist(): Promise<void>;
   /** Resolves when the finding is stored. Never rejects. */
   onSoleVoterLost(nodeId: string | undefined): Promise<void>;
-  /** A candidate has shown that this node started from an older copy of its disk. */
-  onAbstains(): void;
   /** The quorum was lost or restored. */
   onFrozen(frozen: boolean): void;
   /** After entries were applied, in log order; `changes` is empty when they changed nothing. */
@@ -134,9 +132,7 @@ export class RaftGroup implements TimedWrites {
 
   #step(event: GroupEvent): void {
     if (this.#stopped) return;
-    const { abstains } = this.node.guard;
     this.node.step(event);
-    if (this.node.guard.abstains && !abstains) this.#deps.hooks().onAbstains();
     if (this.#reads.size > 0) this.#confirmReads();
     this.#pump();
   }

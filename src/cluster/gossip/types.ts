@@ -42,8 +42,8 @@ export interface MemberMeta {
   readonly isStarting?: boolean;
   /** It has no shard table, as with a new disk, so it can do no work until the cluster has a quorum. */
   readonly lacksState?: boolean;
-  /** It started from an older copy of its disk, and has not caught up with a leader. */
-  readonly hasOldTable?: boolean;
+  /** Without a quorum, the version of the table from which it derives the provisional one. Otherwise 0 or absent. */
+  readonly frozenTableVersion?: number;
   /** The number of shards of its data directory, if it started with stores but without a shard table. */
   readonly storedShards?: number;
   /** It keeps the cluster version from rising to that of this release. */

@@ -7,7 +7,10 @@ import type { UnlistedData } from '../shards/unlisted_data.ts';
 import type { Membership } from './membership.ts';
 
 type Announcement = Partial<
-  Pick<MemberMeta, 'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow' | 'isSplitStalled'>
+  Pick<
+    MemberMeta,
+    'streamPorts' | 'configHash' | 'isStopping' | 'isMemoryLow' | 'isSplitStalled' | 'frozenTableVersion'
+  >
 >;
 
 export class Members {

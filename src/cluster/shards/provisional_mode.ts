@@ -13,6 +13,7 @@ import type { ShardTable } from '../ring/shard_table.ts';
 import { doubled } from '../ring/split.ts';
 import { withRoom } from '../storage/disk_state.ts';
 import { PartitionSide } from './partition_side.ts';
+import { withSameTable } from './same_table.ts';
 import { TakeOverTimer } from './take_over.ts';
 
 /**
@@ -42,6 +43,10 @@ interface Deps {
   readonly prepare: () => Promise<void>;
   /** The state by this node's log, committed or not. Undefined if it must not be used. */
   readonly loggedState: () => ControlState | undefined;
+  /** Undefined until this node has caught up since its start. */
+  readonly committed: () => ShardTable | undefined;
+  /** Gossips the version of the table from which this node derives the provisional one, or 0. */
+  readonly announce: (version: number) => void;
   /** Whether this node has caught up with a leader since its start. */
   readonly isCurrent: () => boolean;
   readonly onTable: () => void;
@@ -57,6 +62,7 @@ export class ProvisionalMode {
   #isDue = false;
   #isActive = false;
   #isStopped = false;
+  #announced = 0;
   /** The nodes that share the work, sorted by ID. */
   #side: readonly string[] = [];
   #logged: ControlState | undefined;
@@ -103,8 +109,9 @@ export class ProvisionalMode {
     return this.#reachable.owners().length > 1;
   }
 
-  /** The table in force. `committed` is undefined until this node has caught up since its start. */
-  table(committed: ShardTable | undefined): ShardTable | undefined {
+  /** The table in force. */
+  table(): ShardTable | undefined {
+    const committed = this.#deps.committed();
     if (!this.isActive) return committed;
     const logged = this.#logged?.table;
     // The version of a logged table must be lower than that of any table that is published later.
@@ -151,6 +158,7 @@ export class ProvisionalMode {
     this.#isActive = false;
     this.#logged = undefined;
     this.#loggedAtStart = undefined;
+    this.#announce(0);
   }
 
   stop(): void {
@@ -159,23 +167,27 @@ export class ProvisionalMode {
     this.#reachable.update(false);
   }
 
-  /**
-   * A member without state has no table to work by, so the shards that it was given would lie idle. One with an old table
-   * would look for its work in other shards than it was given, so it works only if no other member can.
-   */
+  /** A member without state has no table to work by, so the shards that it was given would lie idle. */
   #workers(works: (member: Member) => boolean): readonly string[] {
     const members = this.#deps.members();
     const owners = this.#reachable.owners();
     const able = members.filter(
       (one) => owners.includes(one.meta.id) && one.meta.lacksState !== true && works(one),
     );
-    const current = able.filter(({ meta }) => meta.hasOldTable !== true);
-    const ids = (current.length > 0 ? current : able).map(({ meta }) => meta.id);
+    const ids = withSameTable(able).map(({ meta }) => meta.id);
     return withRoom(ids.sort(), members);
   }
 
+  #announce(version: number): void {
+    if (version === this.#announced) return;
+    this.#announced = version;
+    this.#deps.announce(version);
+  }
+
   async #begin(): Promise<void> {
-    const { prepare, lacksQuorum, loggedState, log, onTable, onPolicy } = this.#deps;
+    const { prepare, lacksQuorum, committed, loggedState, log, onTable, onPolicy } = this.#deps;
+    // First, because the others give shards to this node once it has prepared.
+    this.#announce((committed() ?? loggedState()?.table)?.version ?? 0);
     await prepare();
     if (this.#isStopped || !lacksQuorum()) return;
     log.warn('No quorum: taking over the shards of unreachable nodes');

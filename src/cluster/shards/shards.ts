@@ -73,6 +73,8 @@ export class Shards {
         if (this.committed !== undefined && node.hasAppliedLog) return undefined;
         return disk.isFresh ? undefined : node.loggedState();
       },
+      committed: () => this.committed,
+      announce: (frozenTableVersion) => members.announce({ frozenTableVersion }),
       isCurrent: () => node.isCurrent,
       onTable: () => this.tableChanged(),
       onPolicy: () => cluster.events.notify((hooks) => hooks.onEntries?.('policy')),
@@ -85,7 +87,7 @@ export class Shards {
    * leader.
    */
   table(): ShardTable | undefined {
-    return this.provisional.table(this.committed);
+    return this.provisional.table();
   }
 
   /** Undefined until this node has caught up for the first time since its start. */

@@ -41,6 +41,7 @@ const meta = of({
   protocolMin: whole,
   protocolMax: whole,
   hasUnlistedData: fc.boolean(),
+  frozenTableVersion: fc.integer({ min: 1, max: 2 ** 40 }),
   streamPorts: fc.array(fc.nat(65_535), { maxLength: 8 }),
 }).map((fields) => ({ ...fields, raftId: `${fields.id}#a1` }));
 const update = of({

@@ -27,7 +27,6 @@ const holdVersion = 'hold-version';
 const starting = 'starting';
 const memoryLow = 'memory-low';
 const splitStalled = 'split-stalled';
-const oldTable = 'old-table';
 const portMax = 65_535;
 /** Bounds every 64-bit field: exact in a double, with room for refutations above a claimed incarnation. */
 const wholeMax: bigint = 2n ** 52n;
@@ -68,12 +67,12 @@ function metaToWire(meta: MemberMeta): Init<WireMeta> {
     isStopping: meta.isStopping === true,
     lacksState: meta.lacksState === true,
     storedShards: meta.storedShards ?? 0,
+    frozenTableVersion: BigInt(meta.frozenTableVersion ?? 0),
     capabilities: [
       ...(meta.holdsVersion === true ? [holdVersion] : []),
       ...(meta.isStarting === true ? [starting] : []),
       ...(meta.isMemoryLow === true ? [memoryLow] : []),
       ...(meta.isSplitStalled === true ? [splitStalled] : []),
-      ...(meta.hasOldTable === true ? [oldTable] : []),
     ],
   };
 }
@@ -183,9 +182,9 @@ function metaFromWire(wire: WireMeta): MemberMeta {
     ...(wire.capabilities.includes(starting) ? { isStarting: true } : {}),
     ...(wire.capabilities.includes(memoryLow) ? { isMemoryLow: true } : {}),
     ...(wire.capabilities.includes(splitStalled) ? { isSplitStalled: true } : {}),
-    ...(wire.capabilities.includes(oldTable) ? { hasOldTable: true } : {}),
     ...(wire.lacksState ? { lacksState: true } : {}),
     ...(wire.storedShards > 0 ? { storedShards: wire.storedShards } : {}),
+    ...(wire.frozenTableVersion > 0n ? { frozenTableVersion: whole(wire.frozenTableVersion) } : {}),
     streamPorts,
   };
 }

@@ -494,10 +494,10 @@ export const testedMutations: readonly Mutation[] = [
       'gets an import',
     ],
     [
-      'a node with an old table is given shards',
+      'a node with another table is given shards',
       'cluster/shards/provisional_mode',
-      'meta.hasOldTable !== true',
-      'true',
+      'withSameTable(able)',
+      'able',
       'no shard idle',
     ],
     [

@@ -133,6 +133,17 @@ test('a returning replica gets an import that was on its way to the next owner w
     assert.equal((await away.copyOf(0, nowMs)).length, 1);
   }));
 
+/** The nodes have no quorum, but each accepts writes for all shards, and every target is scraped. */
+async function assertNoShardIsIdle(cluster: VirtualCluster, running: readonly VirtualNode[]): Promise<void> {
+  await cluster.pause(15_000);
+  const nowMs = cluster.world.clock.nowMs();
+  for (const [i, node] of running.entries()) {
+    assert.equal(node.cluster?.raft.lacksQuorum, true);
+    assert.equal((await node.ingest(ledgerBatch(instances, nowMs + i))).unavailable, 0);
+  }
+  await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(nowMs));
+}
+
 test('without a quorum, a node that starts from an older copy of its disk leaves no shard idle', () =>
   stage({ targets: 8 }, async (cluster, node) => {
     const [other, third] = cluster.nodes.filter((one) => one !== node) as [VirtualNode, VirtualNode];
@@ -148,10 +159,33 @@ test('without a quorum, a node that starts from an older copy of its disk leaves
     third.kill();
     await cluster.until('the quorum is lost', () => other.cluster?.raft.lacksQuorum === true);
     await node.start();
-    await cluster.pause(15_000);
-    assert.equal(other.cluster?.raft.lacksQuorum, true);
-    const nowMs = cluster.world.clock.nowMs();
-    for (const [i, entry] of [other, node].entries())
-      assert.equal((await entry.ingest(ledgerBatch(instances, nowMs + i))).unavailable, 0);
-    await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(nowMs));
+    await assertNoShardIsIdle(cluster, [other, node]);
   }));
+
+for (const isRestarted of [false, true])
+  test(`without a quorum, a node that returns to a ${isRestarted ? 'restarted' : 'running'} one leaves no shard idle`, () =>
+    stage({ nodes: 5, shards: 16, targets: 16 }, async (cluster, away) => {
+      await cluster.until('all targets are scraped', () => cluster.targets.areScrapedSince(0));
+      away.kill();
+      await cluster.until('its shards have moved', () =>
+        cluster.table.shards.every(({ inSync }) => !inSync.includes(away.id)),
+      );
+      await cluster.pause(1_000);
+      // A leader would send its table to the returning node.
+      const other = cluster.nodes.find((one) => one.cluster?.raft.isLeader() === false) as VirtualNode;
+      const lost = cluster.nodes.filter((one) => one !== away && one !== other);
+      for (const node of lost) node.kill();
+      if (isRestarted) {
+        other.kill();
+        await other.start();
+      }
+      await away.start();
+      await assertNoShardIsIdle(cluster, [other, away]);
+
+      other.kill();
+      await assertNoShardIsIdle(cluster, [away]);
+
+      for (const node of [other, ...lost]) await node.start();
+      await cluster.whole();
+      assert.ok(other.cluster?.members.all().every(({ meta }) => !meta.frozenTableVersion));
+    }));
