@@ -32,3 +32,13 @@ test('after the loss of the only replica, an hourly job delays no page beyond th
 
 test('at a series limit, an incident resolves and the next one pages', () =>
   assertAsReference({ seed: 1, minutes: 10, nodes: 1, copies: 1, features: [], disturbances: ['limit'] }));
+
+test('an alert that is pending when its only replica is lost continues after the hold', () =>
+  assertAsReference({
+    seed: 700_144,
+    minutes: 12,
+    nodes: 3,
+    copies: 1,
+    features: ['rollout', 'sender', 'edits', 'failingReceiver'],
+    disturbances: ['kill'],
+  }));

@@ -21,6 +21,8 @@ const retryMs = minuteMs;
 export interface Delay extends Span {
   readonly delayMs: number;
   readonly isForResolutions?: boolean;
+  /** When the rule's query may fail, because a shard's only replica is down. */
+  readonly hold?: Span;
 }
 
 /** The delays that the day's disturbances can cause in the state of a rule's alerts. */
@@ -30,7 +32,8 @@ export function stateDelays({ events, copies, jobs }: Day, { intervalMs }: Group
     const delayMs = failoverMs + (lacksData ? missingDataMs : 0) + intervalMs;
     // Shards move again when a restarted node is back. A `for` that began late also ends late.
     const lastsMs = (kind === 'restart' ? downMs : 0) + delayMs + rule.forMs + rule.keepFiringForMs;
-    return { fromMs: atMs, toMs: atMs + lastsMs, delayMs };
+    const hold = { fromMs: atMs, toMs: atMs + delayMs };
+    return { fromMs: atMs, toMs: atMs + lastsMs, delayMs, ...(lacksData && { hold }) };
   });
   if (jobs.some(({ name, seriesMax }) => name === rule.job && seriesMax !== undefined)) {
     const delayMs = missingDataMs + intervalMs;

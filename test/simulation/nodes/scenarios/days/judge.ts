@@ -197,9 +197,11 @@ class Judge {
     if (delays.length === 0 && rule.route.receiver === 'steady')
       return this.#pagesDifference(rule, timelines, evaluations, byGroup);
     const unkept = evaluateRule({ ...rule, keepFiringForMs: 0 }, evaluations, { readings, raceMs }, seen);
+    const holds = delays.flatMap(({ hold }) => hold ?? []);
+    const held = evaluateRule(rule, evaluations, { readings, raceMs, holds }, seen);
     return (
       this.#repeatedPage(rule, byGroup) ??
-      this.#incidentsDifference(rule, delays, { timelines, unkept }, evaluations, pages)
+      this.#incidentsDifference(rule, delays, { timelines, unkept, held }, evaluations, pages)
     );
   }
 
@@ -264,11 +266,14 @@ class Judge {
     return undefined;
   }
 
-  /** The receiver learns of each incident and its end once and in time, and of nothing else. `unkept` is without `keep_firing_for`. */
+  /**
+   * The receiver learns of each incident and its end once and in time, and of nothing else. `unkept` is without
+   * `keep_firing_for`. `held` has the states that failed queries allow, which may explain a page but excuse no late one.
+   */
   #incidentsDifference(
     rule: Rule,
     delays: readonly Delay[],
-    { timelines, unkept }: Record<'timelines' | 'unkept', Timelines>,
+    { timelines, unkept, held }: Record<'timelines' | 'unkept' | 'held', Timelines>,
     evaluations: readonly Evaluation[],
     pages: readonly Page[],
   ): string | undefined {
@@ -294,7 +299,10 @@ class Judge {
         const after = cause;
         cause = times.findIndex(
           (timeMs, i) =>
-            i > after && timeMs <= atMs && mayBe(isFiring, i) && atMs <= due(times[i + 1] ?? atMs, !isFiring),
+            i > after &&
+            timeMs <= atMs &&
+            mayBe(isFiring, i, isFiring ? held : timelines) &&
+            atMs <= due(times[i + 1] ?? atMs, !isFiring),
         );
         if (cause < 0) return `${key} is paged as ${word(isFiring)} at ${at(atMs)}, which it was not`;
       }

@@ -4,7 +4,7 @@
  * Prometheus itself has one race: an evaluation may or may not see a sample that is being stored at that moment. The
  * reference therefore gives a set of states, which has one member unless such a race decides it.
  */
-import { lookbackMs, type Rule, recentMs, thresholdAt } from './day.ts';
+import { isWithin, lookbackMs, type Rule, recentMs, type Span, thresholdAt } from './day.ts';
 import type { Reading } from './fleet.ts';
 
 export type State = 'inactive' | 'pending' | 'firing';
@@ -23,6 +23,8 @@ export interface Inputs {
   readonly readings: ReadonlyMap<string, readonly Reading[]>;
   /** A sample that arrives this close to an evaluation races with it. */
   readonly raceMs: number;
+  /** When queries may fail. Prometheus then keeps a pending alert, and does not see its condition lapse. */
+  readonly holds?: readonly Span[];
 }
 
 /** The reading that ends the series of a removed target. */
@@ -155,6 +157,9 @@ export function evaluateRule(
       const isCertain = results[i]?.get(key);
       const outcomes = isCertain === false ? [true, false] : [isCertain === true];
       const all = possible.flatMap((alert) => outcomes.map((isTrue) => next(rule, alert, isTrue, timeMs)));
+      const isHeld = ({ activeAtMs = Number.POSITIVE_INFINITY }: Alert): boolean =>
+        inputs.holds?.some((hold) => activeAtMs <= hold.fromMs && isWithin(timeMs, hold)) === true;
+      all.push(...possible.filter(isHeld));
       const distinct = all.filter((alert, at) => all.findIndex((other) => isSame(alert, other)) === at);
       const followed = distinct.filter(({ state }) => state === seen(key, timeMs));
       possible = followed.length > 0 ? followed : distinct;
