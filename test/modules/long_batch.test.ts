@@ -195,6 +195,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   const replication = new Replication(view, hosted, {
     ...alone,
     onAhead: () => undefined,
+    onHandedOff: () => undefined,
     system,
     clock,
     random: seededRandom(1),

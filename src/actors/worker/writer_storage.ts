@@ -43,16 +43,9 @@ export function heartbeatsIn(hosted: HostedShards): Labels[] {
 export function createStaleness(parts: StalenessParts): Staleness {
   const staleness = new Staleness(writerLists(parts), { ...parts, ...markerAccess(parts) });
   let { splits } = parts.view;
-  let handoffs = new Map<number, number>();
   parts.view.onUpdate(() => {
     if (parts.view.splits !== splits) staleness.review();
     splits = parts.view.splits;
-    const before = handoffs;
-    handoffs = new Map();
-    for (const [shard, { holders }] of parts.view.table.shards.entries())
-      if (holders.length > 0) handoffs.set(shard, holders.length);
-    const received = [...before].filter(([shard, count]) => (handoffs.get(shard) ?? 0) < count);
-    if (received.length > 0) staleness.received(new Set(received.map(([shard]) => shard)));
   });
   return staleness;
 }

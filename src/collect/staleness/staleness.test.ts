@@ -253,6 +253,17 @@ test('a scrape that the former owner stores late does not leave series behind', 
   assert.deepEqual(world.markers, ['late@4000']);
 });
 
+test('the next owner ends a target that was removed during its first scrape', async () => {
+  const world = new World();
+  world.takeOver();
+  const lease = world.open(target);
+  lease.close();
+  await world.scrape(lease, ['a'], 1_000);
+  world.takeOver();
+  await world.scheduler.runFor(3 * intervalMs);
+  assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
+});
+
 test('a new owner ends a listed target only when it knows all targets of the job', async () => {
   const { world } = await scrapedOnce(['a']);
   const node = world.takeOver(false);
@@ -377,7 +388,7 @@ test("a result on a rule's former schedule is marked when a handoff brings it", 
   const lease = world.open(writerOf(after));
   await world.run(lease, ['r'], {});
   world.write({ __name__: 'r', side: 'other' }, 1, world.startMs + 3_000);
-  node.received(new Set([0]));
+  node.received(0);
   await world.run(lease, ['r'], {});
   assert.deepEqual(world.markers, ['r@6000']);
 });

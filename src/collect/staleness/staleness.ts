@@ -189,11 +189,11 @@ export class Staleness {
     );
   }
 
-  /** Call when samples that another node wrote to these shards have arrived, as after a network partition. */
-  received(shards: ReadonlySet<number>): void {
-    this.review();
+  /** Call when samples that another node wrote to this owned shard have arrived, as after a network partition. */
+  received(shard: number): void {
+    if (this.#lists.owns(shard)) this.#review(shard);
     for (const running of this.#running.values()) {
-      if (running.instances.some(({ spec }) => shards.has(spec.shard))) expectLeftovers(running);
+      if (running.instances.some(({ spec }) => spec.shard === shard)) expectLeftovers(running);
     }
   }
 
@@ -277,12 +277,16 @@ export class Staleness {
   }
 
   /** The successor may have searched before these samples arrived. */
-  #wroteAfterClose({ id, shard, describe }: WriterSpec): void {
+  #wroteAfterClose({ id, shard, describe, isLocal }: WriterSpec): void {
     const running = this.#running.get(id);
     const writer = describe();
     if (running !== undefined) expectLeftovers(running);
-    else if (this.#lists.owns(shard)) this.#end(writer, shard, {});
-    else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
+    else if (this.#lists.owns(shard)) {
+      // This may have been its first run here. The shard's next owner ends only the writers that are listed.
+      if (isLocal !== true && this.#lists.get(shard, id) === undefined)
+        this.#lists.set(shard, id, JSON.stringify(writer)).catch(() => undefined);
+      this.#end(writer, shard, {});
+    } else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
   }
 
   /** Rejects only when stopped. */

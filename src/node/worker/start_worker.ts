@@ -249,6 +249,7 @@ export async function startWorker(
     moves,
     spareBytes,
     onAhead: handOver.offer,
+    onHandedOff: (shard): void => parts.staleness.received(shard),
   });
   const antiEntropy = new AntiEntropy({ ...sharding, router });
   const cache = createQueryCache((settings.queryCacheBytes ?? 0) / layout.workers, shared);

@@ -22,6 +22,8 @@ interface Deps extends Omit<PeerDeps, 'view' | 'catchUps'> {
   readonly registry: Registry;
   /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
+  /** Called when this owner has stored the samples and notes of another node's handoff. */
+  readonly onHandedOff: (shard: number) => void;
 }
 
 export class Replication {
@@ -74,6 +76,7 @@ export class Replication {
       sentRecords,
       lateDeletions: new LateDeletions(view, hosted, deps),
       onAhead: deps.onAhead,
+      onHandedOff: deps.onHandedOff,
       onSynced: (shard: number) => {
         // If this is lost, the replica is compared once it has joined.
         if (view.state.unverified !== undefined)

@@ -86,6 +86,7 @@ export interface ShardActorDeps {
   /** Called when this replica has samples that the shard's owner may lack. */
   readonly onAhead: (shard: number) => void;
   readonly onSynced: (shard: number) => void;
+  readonly onHandedOff: (shard: number) => void;
 }
 
 class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
@@ -301,6 +302,8 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       for (const one of writes) assertFence(view, one);
     }
     assertOwner(view, fence);
+    // A handoff ends with its notes.
+    if (kind === 'merge' && write.batch.metadata?.length) this.#deps.onHandedOff(fence.shard);
     return outcomes;
   }
 

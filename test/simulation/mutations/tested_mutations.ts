@@ -296,7 +296,20 @@ export const testedMutations: readonly Mutation[] = [
       'if (!isComplete &&',
       'if (false &&',
     ],
+    [
+      'a target that ends in its first scrape is not listed',
+      'collect/staleness/staleness',
+      'isLocal !== true &&',
+      'false &&',
+    ],
   ),
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/ingestion/staleness.test.ts', [
+    'a handoff starts no search for ended series',
+    'storage/replication/shard_actor',
+    'this.#deps.onHandedOff(fence.shard)',
+    '',
+    'partition',
+  ]),
   ...noticedBy(
     'regression',
     'test/simulation/nodes/scenarios/cluster/authority.test.ts',

@@ -95,6 +95,7 @@ export class ReplicaNode {
       peers: this.peers,
       moves: { expect: () => undefined, awaitBudget: () => Promise.resolve(), wholeBytes: () => 0 },
       onAhead: () => this.timesAhead++,
+      onHandedOff: () => undefined,
     });
     this.followed = new FollowedShards(this.view, hosted, {
       ...shared,
