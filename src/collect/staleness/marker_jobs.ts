@@ -27,7 +27,8 @@ export interface MarkerDeps {
   readonly append: (markers: WriteBatch, lastDeletion: number) => Promise<void>;
 }
 
-type Find = (search: Search) => Promise<Markers | undefined>;
+/** `later`: it is too early to tell, and the caller starts another job, so an incomplete read needs no retry. */
+type Find = (search: Search) => Promise<Markers | 'later' | undefined>;
 
 /** Limits the writers whose ended series are searched at once, because markers are less urgent than a busy worker's other work. */
 const window = { targetMs: 100, min: 2, max: 8, lateMs: 2_000 };
@@ -129,6 +130,7 @@ export class MarkerJobs {
         signal,
         isRuleResult,
       });
+      if (markers === 'later') return 'done';
       if (markers !== undefined && markers.refs.length > 0 && !signal.aborted) {
         if (!isComplete && markers.isProven !== true) return 'withheld';
         for (let from = 0; from < markers.refs.length; from += markersAtOnce) {

@@ -195,6 +195,15 @@ test('a target that was scraped here until its removal is marked although reads 
   assert.deepEqual(world.markers, ['a@10000', `${heartbeat}@10000`]);
 });
 
+test('incomplete reads do not delay the markers of a target that was removed during a scrape', async () => {
+  const { world, lease } = await scrapedOnce(['a']);
+  world.hidden = 'of another shard';
+  await world.scheduler.runFor(intervalMs - 4_000);
+  lease.close();
+  await world.scrape(lease, ['a'], 2.1 * intervalMs);
+  assert.deepEqual(world.markers, ['a@20000', `${heartbeat}@20000`]);
+});
+
 test('markers wait for a complete read, since the missing part may have newer samples', async () => {
   const { world } = await scrapedOnce(['live', 'ended']);
   world.takeOver();

@@ -376,21 +376,19 @@ export class Staleness {
       await this.#jobs.run(
         writer,
         async (search) => {
-          // An attempt is repeated after an incomplete read.
-          waitMs = undefined;
           if (!isEnded()) return undefined;
           const times = writer.kind === 'target' ? await scrapeTimes(writer, search) : undefined;
           const earlyMs = untilDueMs(times?.at(-1));
           // The bound is for a former owner whose clock was ahead.
           if (earlyMs > 0 && waitedMs < 3 * intervalMs) {
             waitMs = Math.min(earlyMs, intervalMs);
-            return undefined;
+            return 'later';
           }
           const { markers, isContinued } = await abandonedSeries(search, times);
           const successorMs = writer.kind === 'rule' ? this.#rules?.successorIntervalMs(writer) : undefined;
           const isExpected = successorMs !== undefined && waitedMs < renameWaitMs + successorMs;
           if (isExpected && !isContinued && markers.refs.length > 0) waitMs = intervalMs;
-          return waitMs === undefined ? { ...markers, isProven: scrapedMs !== undefined } : undefined;
+          return waitMs === undefined ? { ...markers, isProven: scrapedMs !== undefined } : 'later';
         },
         signal,
       );
