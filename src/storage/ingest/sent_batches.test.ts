@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { Labels, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { Labels, NumberedLabelSets, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import type { WriteKind } from '../shards/index.ts';
 import { decodeSentBatch, encodeSentBatch } from './sent_batches.ts';
 import { SeriesRefs } from './series_refs.ts';
@@ -49,6 +49,31 @@ test('a batch arrives with its kind, and only the series that it uses', () => {
   assert.deepEqual([...batch.series], [3, 1, 4].map(labelsOf));
   assert.deepEqual([...batch.refs, ...batch.values], [0, 1, 0, 1, 2, 3]);
   assert.deepEqual([batch.exemplars, batch.metadata], [[{ ref: 2, ...exemplar }], metadata]);
+});
+
+test('a rule encodes the labels of its series once, and a batch of only some of them gets the right ones', () => {
+  let reads = 0;
+  const series = new NumberedLabelSets(Uint32Array.of(1, 2, 3), (n) => {
+    reads++;
+    return labelsOf(n);
+  });
+  const send = (kind: WriteKind, ...refs: number[]) => {
+    reads = 0;
+    const batch = { ...batchOf(...refs), series, refs: Uint32Array.from(refs) };
+    const received = decodeSentBatch(
+      0,
+      encodeSentBatch({ batch, kind, isRepeated: false }),
+      owner().refs,
+    ).batch;
+    assert.deepEqual(
+      Array.from(received.refs, (ref) => received.series.at(ref)),
+      refs.map((ref) => labelsOf(ref + 1)),
+    );
+    return reads;
+  };
+  // Nothing is kept for a client's series.
+  assert.deepEqual([send('client', 0, 1, 2), send('rule', 0, 1, 2), send('rule', 0, 1, 2)], [3, 3, 0]);
+  assert.deepEqual([send('rule', 2, 1, 0), send('rule', 0, 1), send('rule', 0, 1, 2)], [3, 2, 0]);
 });
 
 test("stored series are recognized in any order, but not those of a handoff, refused ones or another shard's", () => {

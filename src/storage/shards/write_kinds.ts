@@ -32,6 +32,8 @@ interface WriteRules {
   readonly isAcknowledged?: true;
   /** The owner chooses between redundant senders. */
   readonly hasSenders?: true;
+  /** This node writes the same series again at every interval. */
+  readonly isPeriodic?: true;
   /** The samples are merged at any age. */
   readonly isMerged?: true;
   /** The write may be delayed to save work. */
@@ -45,11 +47,11 @@ export const writeKinds: Readonly<Record<WriteKind, WriteRules>> = {
   redundantClient: { ifDeleted: 'retry', isAcknowledged: true, hasSenders: true },
   /** Samples of a standby sender that an owner resends. The choice of the sender applies the deletions. */
   held: { ifDeleted: 'keep', hasSenders: true },
-  scrape: { ifDeleted: 'dropIfRepeated', mayWait: true },
+  scrape: { ifDeleted: 'dropIfRepeated', mayWait: true, isPeriodic: true },
   /** A piece of a long scrape, or the results of a restricted rule. */
-  generated: { ifDeleted: 'dropIfRepeated' },
+  generated: { ifDeleted: 'dropIfRepeated', isPeriodic: true },
   /** Exempt from series limits. */
-  rule: { ifDeleted: 'dropIfRepeated' },
+  rule: { ifDeleted: 'dropIfRepeated', isPeriodic: true },
   /** A scrape that a later one has overtaken. */
   lateScrape: { ifDeleted: 'drop', isMerged: true },
   /** Data of another replica. An owner has accepted it before, so no limit on new series applies. */
