@@ -20,6 +20,8 @@ export interface ScrapeSink {
   newestMs?: number;
 }
 
+/** Nobody sends a scrape again, so it must outlast the 30 s in which the others take over the shards of a sick node. */
+const ownerDeadlineMs = 45_000;
 /**
  * The retry time can be long, because a target that has moved is no longer scraped here, so scrapes do not
  * pile up.
@@ -38,7 +40,7 @@ export async function storeScrape(
   const scrapeMs = batch.timestamps.at(-1) ?? 0;
   // After the clock is set back, earlier scrapes do not count as newer.
   sink.newestMs = (sink.newestMs ?? 0) > clock.nowMs() ? scrapeMs : Math.max(sink.newestMs ?? 0, scrapeMs);
-  let outcome = await router.ingest(batch, { kind: 'scrape', lastDeletion });
+  let outcome = await router.ingest(batch, { kind: 'scrape', lastDeletion, deadlineMs: ownerDeadlineMs });
   let { isHeld } = outcome;
   // A later scrape by this node may have arrived first: during a retry, or while this batch waited for an earlier one.
   const ageMs = (): number => Math.max(elapsedMs(), clock.nowMs() - scrapeMs);

@@ -207,7 +207,8 @@ export class Router {
     shards = this.#view.table.shards.length,
   ): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    const { untilMs, forwarded } = clientOf(origin);
+    const deadlineMs = ('deadlineMs' in origin ? origin.deadlineMs : undefined) ?? routeDeadlineMs;
+    const { untilMs = this.#clock.monotonicMs() + deadlineMs, forwarded } = clientOf(origin);
     const attempts = this.#newAttempts(isRepeated, shards, untilMs);
     try {
       // An earlier attempt of another worker has used up the time, and may still be at work.

@@ -20,7 +20,12 @@ export interface ClientOrigin {
 export type WriteOrigin =
   | ClientOrigin
   | { readonly kind: 'internal' | 'notes' }
-  | { readonly kind: 'scrape' | 'generated' | 'rule' | 'held' | 'markers'; readonly lastDeletion: number }
+  | {
+      readonly kind: 'scrape' | 'generated' | 'rule' | 'held' | 'markers';
+      readonly lastDeletion: number;
+      /** How long each part waits for a reachable owner, if not the usual time. */
+      readonly deadlineMs?: number;
+    }
   | { readonly kind: 'lateScrape' | 'merge'; readonly lastDeletion: number; readonly epoch: number };
 
 export type WriteKind = WriteOrigin['kind'];

@@ -11,6 +11,7 @@ import { BlockIntake } from '../../../../../src/storage/tsdb/block/copy/block_in
 import { type ClusterShape, VirtualCluster } from '../../simulator/cluster.ts';
 import { ledgerBatch } from '../../simulator/ledger.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
+import { partLabel } from '../../simulator/targets.ts';
 import { transferClient } from '../../simulator/workload/bulk.ts';
 
 const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
@@ -189,3 +190,25 @@ for (const isRestarted of [false, true])
       await cluster.whole();
       assert.ok(other.cluster?.members.all().every(({ meta }) => !meta.frozenTableVersion));
     }));
+
+test('the scrapes of spread targets outlast a worker that is away for as long as a demotion may take', () =>
+  stage({ nodes: 1, copies: 1, workers: 2, targets: 8 }, async (cluster) => {
+    const { targets, world } = cluster;
+    const node = cluster.node('node-1');
+    targets.addParts(cluster.table.shards.length, undefined);
+    const sections: { scrape_configs?: object[] } = targets.configSections;
+    const spread = sections.scrape_configs?.map((job) => ({ ...job, placement_labels: [partLabel] }));
+    await cluster.reload({ sections: { ...sections, scrape_configs: spread } });
+    await cluster.pause(15_000);
+    const fromMs = world.clock.nowMs();
+    node.crashWorker(1, 30_000);
+    await cluster.pause(50_000);
+    const isMeanwhile = ({ startMs }: { startMs: number }) => startMs > fromMs && startMs < fromMs + 30_000;
+    assert.ok(targets.served.some(isMeanwhile));
+    const series = await node.query('scraped[1d]', world.clock.nowMs());
+    const lost = targets.unstored(series ?? []).filter(isMeanwhile);
+    assert.deepEqual(
+      lost.map(({ instance, startMs }) => `${instance} after ${startMs - fromMs} ms`),
+      [],
+    );
+  }));
