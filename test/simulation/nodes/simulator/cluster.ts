@@ -51,6 +51,8 @@ export class VirtualCluster {
   readonly destroyed: Set<number> = new Set();
   /** Likewise those that a node had alone between a power cut or damage and its report. It cannot prove that it has not served them. */
   readonly inDoubt: Set<number> = new Set();
+  /** Likewise those whose handoff waited for a node with a lost disk. The table does not say whether another node has the same samples. */
+  readonly awaitedLostDisk: Set<number> = new Set();
   readonly shape: ClusterShape;
   readonly #watchers = new Set<(line: string) => void>();
   readonly #parts: NodeParts;
@@ -315,6 +317,9 @@ export class VirtualCluster {
     for (const [shard, { inSync }] of table.shards.entries())
       if (this.nodes.some((node) => inSync.join() === node.id && owesReport(node, shard)))
         this.inDoubt.add(shard % this.shape.shards);
+    for (const [shard, { holders }] of table.shards.entries())
+      if (this.nodes.some(({ id, owesDiskReport }) => owesDiskReport && holders.includes(id)))
+        this.awaitedLostDisk.add(shard % this.shape.shards);
     const isPlaced = ({ replicas }: ShardEntry, shard: number): boolean =>
       replicas.some(
         (id) => this.table.shards[shard % this.table.shards.length]?.replicas.includes(id) !== true,

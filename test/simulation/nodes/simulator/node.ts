@@ -124,6 +124,8 @@ export class VirtualNode {
   /** How far the machine's wall clock is ahead. */
   clockOffsetMs = 0;
   owesLossReport = false;
+  /** From the loss of its disk until it has a committed table again. */
+  owesDiskReport = false;
   /** The workers of the latest start. */
   readonly threads: VirtualProcess[] = [];
   #life: Life | undefined;
@@ -324,7 +326,7 @@ export class VirtualNode {
   #observe(cluster: ClusterNode): () => void {
     const tell = (): void => {
       for (const gap of gapsIn(cluster.raft.keyed('feature').entries())) this.#parts.onGap(gap);
-      if (cluster.shards.committed !== undefined) this.owesLossReport = false;
+      if (cluster.shards.committed !== undefined) [this.owesLossReport, this.owesDiskReport] = [false, false];
       const state = clusterState(cluster, cluster.shards.table() ?? emptyTable(this.#options.shards));
       if (!state.isProvisional) this.#parts.onTable(state.table);
     };
@@ -406,6 +408,7 @@ export class VirtualNode {
   loseDisk(replacement: VirtualDisk = this.#newDisk()): void {
     this.kill();
     this.disk = replacement;
+    this.owesDiskReport = true;
     this.#parts.log(`====== ${this.id} loses data`);
   }
 

@@ -78,6 +78,8 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   const { cluster, world } = clients;
   const isInDoubt = (gap: KnownGap): boolean =>
     shardsOf(clients, gap).every((shard) => cluster.inDoubt.has(shard));
+  const isOfAwaitedDisk = (gap: KnownGap): boolean =>
+    gap.cause === 'disk_lost' && shardsOf(clients, gap).every((shard) => cluster.awaitedLostDisk.has(shard));
   const isReal = async (gap: KnownGap): Promise<boolean> => {
     const { cause } = gap;
     if (cause === 'total_restarted') return cluster.wasForkedSince(0);
@@ -85,6 +87,8 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
     if (cause === 'unverified') return cluster.causes.has(/^(lose|restoreCopy|damageRaftLog)/, 0);
     // No history cuts the power of a shard's last replica or damages it, so the model requires every sample here too.
     if (cause === 'power_lost' || cause === 'damaged') return isInDoubt(gap);
+    // All replicas were down at once. The others have returned, so the model requires every sample here too.
+    if (cause === 'disk_lost') return isOfAwaitedDisk(gap);
     if (cause !== 'not_scraped') return false;
     const atMs = world.clock.nowMs();
     const { data } = await node.answer('up[1d]', { startMs: atMs, endMs: atMs, stepMs: 1, instant: true });
@@ -98,7 +102,7 @@ export async function acceptRealGaps(clients: Clients, node: VirtualNode): Promi
   const isFinal = (gap: KnownGap): boolean =>
     gap.cause === 'unverified'
       ? !gap.nodes?.length
-      : isDestroyed(gap) || (gap.cause === 'damaged' && isInDoubt(gap));
+      : isDestroyed(gap) || isOfAwaitedDisk(gap) || (gap.cause === 'damaged' && isInDoubt(gap));
   for (const gap of node.services?.gaps.list.filter((one) => !isLoss(one) || isFinal(one)) ?? []) {
     if (isLoss(gap) && isDestroyed(gap)) acceptLoss(clients, gap);
     else if (!(await isReal(gap))) cluster.fault(`a gap without a cause: ${JSON.stringify(gap)}`);
