@@ -23,8 +23,12 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
     await freePorts(3),
   ];
   let beats = 0;
-  // It refuses the first heartbeat, like a receiver with a wrong URL.
-  const service = createServer((_, response) => response.writeHead(++beats === 1 ? 404 : 200).end());
+  // At first like a receiver with a wrong URL.
+  let heartbeatStatus = 404;
+  const service = createServer((_, response) => {
+    beats++;
+    response.writeHead(heartbeatStatus).end();
+  });
   service.listen(heartbeat, '127.0.0.1');
   const data = join(nodes.directory, 'data');
   const blocks = Array.from(tutorial.matchAll(/^```sh\n(.*?)^```/gms), ([, block = '']) =>
@@ -69,6 +73,8 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
   next();
   local.start();
   await see(/Torchring is up: 3 nodes/);
+  await see(/Notifications to the receiver .*torchring-heartbeat.* fail: .*404/);
+  heartbeatStatus = 200;
   await holds('sum(up) == 5 and on () rate(orders_total[1m])');
   next();
   await see(/job="app"\} => [\d.]+ @/);
@@ -82,7 +88,7 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
   next();
   await see(/\[RESOLVED\] app at/);
   assert.doesNotMatch(output, /demonstration|Watchdog/);
-  await see(/Notifications to the receiver .*torchring-heartbeat.* fail: .*404.*No receiver is reported/s);
+  await see(/No receiver is reported as failing/);
   const beatsBeforeKill = beats;
   output = '';
   next();
