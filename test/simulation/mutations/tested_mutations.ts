@@ -279,12 +279,12 @@ export const testedMutations: readonly Mutation[] = [
     'true',
     'stand-in that is elected',
   ]),
-  ...noticedBy('regression', 'test/simulation/nodes/scenarios/random/history.test.ts', [
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/random/regressions.test.ts', [
     'a dead replica is left as the last in sync',
     'cluster/shards/shards',
     'member === undefined || !isLiving(member.state)',
     'member === undefined',
-    'in-sync set at once',
+    'before one that is down',
   ]),
   ...noticedBy(
     'regression',
@@ -467,6 +467,13 @@ export const testedMutations: readonly Mutation[] = [
       'Math.max(wallMs, time.candidateMs',
     ],
   ),
+  ...noticedBy('regression', 'test/simulation/nodes/scenarios/random/regressions.test.ts', [
+    'a scrape gives up on its owners as early as a client',
+    'actors/scrape/store_scrape',
+    ', deadlineMs: ownerDeadlineMs',
+    '',
+    'scrapes of spread targets',
+  ]),
   ...noticedBy('regression', 'src/actors/scrape/store_scrape.test.ts', [
     'a scrape that is overtaken at once is lost',
     'actors/scrape/store_scrape',

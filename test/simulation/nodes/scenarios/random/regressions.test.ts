@@ -212,3 +212,17 @@ test('the scrapes of spread targets outlast a worker that is away for as long as
       [],
     );
   }));
+
+test('a replica does not leave the in-sync set before one that is down', () =>
+  stage({ copies: 3 }, async (cluster, node) => {
+    // The table lists a dead leader until the election is over.
+    const dead = cluster.nodes.find((one) => one.cluster?.raft.isLeader()) as VirtualNode;
+    const { members, shards } = node.cluster ?? assert.fail();
+    const shard = cluster.table.shards.findIndex(({ owner }) => owner !== node.id);
+    dead.kill();
+    while (members.get(dead.id)?.state !== 'dead') await cluster.pause(1);
+    await assert.rejects(
+      shards.reportData({ shards: [shard] }, cluster.world.clock.nowMs()),
+      /is down, but still counts as in sync/,
+    );
+  }));
