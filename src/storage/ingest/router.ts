@@ -207,9 +207,8 @@ export class Router {
     shards = this.#view.table.shards.length,
   ): Promise<IngestOutcome> {
     const outcome = emptyOutcome();
-    const deadlineMs = ('deadlineMs' in origin ? origin.deadlineMs : undefined) ?? routeDeadlineMs;
-    const { untilMs = this.#clock.monotonicMs() + deadlineMs, forwarded } = clientOf(origin);
-    const attempts = this.#newAttempts(isRepeated, shards, untilMs);
+    const { forwarded } = clientOf(origin);
+    const attempts = this.#newAttempts(origin, isRepeated, shards);
     try {
       // An earlier attempt of another worker has used up the time, and may still be at work.
       if (this.#clock.monotonicMs() >= attempts.untilMs)
@@ -282,17 +281,19 @@ export class Router {
     batch: WriteBatch,
     origin: WriteOrigin = { kind: 'internal' },
   ): Promise<AppendOutcome> {
-    return this.#write(shard, batch, origin, this.#newAttempts(false, this.#view.table.shards.length));
+    return this.#write(
+      shard,
+      batch,
+      origin,
+      this.#newAttempts(origin, false, this.#view.table.shards.length),
+    );
   }
 
-  #newAttempts(
-    isRepeated: boolean,
-    shards: number,
-    untilMs = this.#clock.monotonicMs() + routeDeadlineMs,
-  ): Attempts {
+  #newAttempts(origin: WriteOrigin, isRepeated: boolean, shards: number): Attempts {
+    const deadlineMs = ('deadlineMs' in origin ? origin.deadlineMs : undefined) ?? routeDeadlineMs;
     return {
       shards,
-      untilMs,
+      untilMs: clientOf(origin).untilMs ?? this.#clock.monotonicMs() + deadlineMs,
       isHeld: false,
       mayBeStored: isRepeated,
     };
