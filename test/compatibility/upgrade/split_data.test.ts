@@ -53,6 +53,8 @@ for (const archive of archivesSince('0.4.0')) {
       const { result } = (await query(node.url, 'ledger[1m]', nowMs / 1000)).data;
       assert.deepEqual(ledger.faults(result as unknown as Series[], ledger.expected(undefined)), []);
     }
+    // The unpacked bucket has a new path, which each node announces after its start.
+    await right.waitFor('the bucket is active', async () => (await bucketStatus(right)).state === 'active');
     const { state, bucketBlocks, cacheMisses } = await bucketStatus(right);
     assert.equal(state, 'active');
     assert.ok(bucketBlocks > 0 && cacheMisses > 0, 'the old samples are read from the bucket');
