@@ -111,7 +111,7 @@ export class AlertSender {
   /** Gives the queues a few seconds to empty. */
   async stop(): Promise<void> {
     await waitWhile(this.#options.clock, () => this.#queues.size > 0, stopDeadlineMs);
-    for (const queue of this.#queues.values()) this.#discard(queue, 'the node is stopping');
+    for (const queue of this.#queues.values()) this.#discard(queue);
   }
 
   problems(): Problem[] {
@@ -124,7 +124,8 @@ export class AlertSender {
       }));
   }
 
-  #enqueue({ id, url }: AlertReceiver, alerts: readonly PostedAlert[]): void {
+  #enqueue(receiver: AlertReceiver, alerts: readonly PostedAlert[]): void {
+    const { id, url } = receiver;
     const queue = this.#queues.get(id) ?? new AlertQueue();
     const count = queue.add(alerts);
     if (count > 0) {
@@ -138,24 +139,26 @@ export class AlertSender {
         'Alert notification queue full, dropping alerts',
       );
     }
-    if (!this.#queues.has(id)) void this.#drain(id, queue);
+    if (!this.#queues.has(id)) void this.#drain(receiver, queue);
   }
 
-  async #drain(id: string, queue: AlertQueue): Promise<void> {
+  /** As in Prometheus, an Alertmanager that a reload or discovery removes still gets the alerts that were queued for it. */
+  async #drain(first: AlertReceiver, queue: AlertQueue): Promise<void> {
+    const { id } = first;
     this.#queues.set(id, queue);
+    let receiver = first;
     while (queue.size > 0) {
       // A reload replaces the client.
-      const receiver = this.#endpoints.receivers().find((each) => each.id === id);
-      if (receiver === undefined) this.#discard(queue, 'their Alertmanager was removed');
-      else await this.#post(receiver, queue.take(alertsPerPostMax));
+      receiver = this.#endpoints.receivers().find((each) => each.id === id) ?? receiver;
+      await this.#post(receiver, queue.take(alertsPerPostMax));
     }
     this.#queues.delete(id);
   }
 
-  #discard(queue: AlertQueue, reason: string): void {
+  #discard(queue: AlertQueue): void {
     const count = queue.take(queue.size).length;
     this.#dropped.inc(count);
-    if (count > 0) this.#options.log.warn({ count }, `Dropped queued alerts: ${reason}`);
+    if (count > 0) this.#options.log.warn({ count }, 'Dropped queued alerts: the node is stopping');
   }
 
   /** Never rejects. */

@@ -7,7 +7,7 @@ import { type CreateDiscovery, DiscoveryManager } from '../../actors/index.ts';
 import { createPostClient, type PostClient } from '../../alerts/alertmanager/index.ts';
 import type { DiscoveryDeps } from '../../collect/discovery/index.ts';
 import { Relabeler } from '../../collect/scrape/settings.ts';
-import { errorText, Gauge, predecessors, type Registry } from '../../lib/base/index.ts';
+import { Gauge, predecessors, type Registry } from '../../lib/base/index.ts';
 import { fromFlat, LabelsBuilder } from '../../lib/model/index.ts';
 import type { ActorSystem } from '../../lib/runtime/index.ts';
 import { AlertmanagerTrials } from './alertmanager_trials.ts';
@@ -101,9 +101,9 @@ export class AlertmanagerEndpoints {
     });
   }
 
+  /** The replaced clients are not closed, since they may still have alerts to send. Their idle connections time out. */
   configure(endpoints: readonly AlertmanagerEndpointConfig[]): void {
-    const before = this.#sections;
-    const names = sectionNames(before, endpoints);
+    const names = sectionNames(this.#sections, endpoints);
     this.#sections = new Map(
       endpoints.map((endpoint, index) => [
         names[index] as string,
@@ -117,7 +117,6 @@ export class AlertmanagerEndpoints {
         },
       ]),
     );
-    for (const { client } of before.values()) this.#close(client);
     for (const name of this.#found.keys()) if (!this.#sections.has(name)) this.#found.delete(name);
     this.#discovery.configure(
       endpoints.map(({ serviceDiscoveryConfigs }, index) => ({
@@ -125,14 +124,6 @@ export class AlertmanagerEndpoints {
         serviceDiscoveryConfigs,
       })),
     );
-  }
-
-  #close(client: PostClient): void {
-    client
-      .close()
-      .catch((error: unknown) =>
-        this.#deps.log.warn({ err: errorText(error) }, 'Failed to close an Alertmanager client'),
-      );
   }
 
   /** The active ones of the configuration, without the cluster's own. */
