@@ -1,7 +1,7 @@
 /** Whether this checkout is slower than earlier releases under any load. bench/README.md describes the method and the variables. */
 import { execFileSync } from 'node:child_process';
 import { resolve } from 'node:path';
-import { installRelease, refusedRelease, release } from '../../test/compatibility/upgrade/release.ts';
+import { fastOlderRelease, installRelease, release } from '../../test/compatibility/upgrade/release.ts';
 import { currentProgram } from '../../test/harness/node.ts';
 import { type Figure, progress } from '../figure.ts';
 import { chosen, numberIn, variable } from '../peers/variables.ts';
@@ -14,7 +14,7 @@ import { storm } from './support/storm.ts';
 import { type Build, judge, type Outcome, type Row } from './support/trial.ts';
 import { recordedWrites } from './support/writes.ts';
 
-const releases = [release, refusedRelease];
+const releases = [release, fastOlderRelease];
 
 /** Functions, because only the chosen loads need their variables. */
 const loads: Readonly<Record<string, () => Load>> = {
@@ -44,7 +44,7 @@ function chosenBuilds(): [Build, ...Build[]] {
   const names = variable('BUILDS')?.split(',') ?? ['checkout', ...releases.map(({ version }) => version)];
   const [subject, ...baselines] = names.map(buildOf);
   if (subject === undefined || baselines.length === 0)
-    throw new Error('TORCHRING_BENCH_BUILDS must name at least two builds, such as checkout,0.8.0');
+    throw new Error('TORCHRING_BENCH_BUILDS must name at least two builds, such as checkout,0.9.0');
   return [subject, ...baselines];
 }
 

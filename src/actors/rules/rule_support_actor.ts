@@ -9,7 +9,6 @@ import { refusedSeriesCall } from '../../storage/ingest/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { QueryRecord } from '../query/query_accounting.ts';
 import { skippedTargetsCall } from '../scrape/skipped_targets.ts';
-import { isReport } from './compat/skipped_targets.ts';
 import {
   commitStateCall,
   confirmTableCall,
@@ -65,7 +64,7 @@ export function ruleSupportProps(deps: RuleSupportDeps): ActorProps<RuleSupportM
       calls.all(refusedSeriesCall, { metrics }, { nodes }),
       calls.all(skippedTargetsCall, undefined, { nodes }),
     ]);
-    return { refused: refused.results, skipped: skipped.results.filter(isReport) };
+    return { refused: refused.results, skipped: skipped.results };
   });
   const receive = (message: RuleSupportMessage): void =>
     message.type === 'logQuery' ? logQuery(message.record) : calls.receive(message);

@@ -9,7 +9,6 @@ import { BodyRoom, createHttpClient, type HttpClient, ScrapeAdmission } from '..
 import { httpDefaults, scrapeConfig, targetAt } from '../../collect/scrape/testing/fixtures.ts';
 import { systemClock as clock } from '../../lib/base/index.ts';
 import { until } from '../../lib/base/testing/until.ts';
-import { fromJson, toJson } from '../../lib/calls/index.ts';
 import { ClusterView } from '../../storage/shards/index.ts';
 import { PeerFetches } from './peer_fetches.ts';
 import { ScrapePool } from './scrape_pool.ts';
@@ -17,7 +16,7 @@ import { ScrapePool } from './scrape_pool.ts';
 const text = 'm 1\n'.repeat(1_000);
 
 /** The server is the peer's proxy, or is what the target's name resolves to there. */
-async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease = '0.9.0') {
+async function setUp(context: TestContext, role: 'proxy' | 'target') {
   const seen = { requests: 0, connections: 0, sentBytes: 0, status: 200 };
   const server = createServer((_, response) => {
     seen.requests++;
@@ -38,12 +37,6 @@ async function setUp(context: TestContext, role: 'proxy' | 'target', peerRelease
   const { signal } = new AbortController();
   const execute = async ({ payload }: { payload: Uint8Array }) => {
     const parts = await fetches.serve(payload, signal);
-    const outcome = fromJson<object>(parts[0] as Uint8Array);
-    // Each release must work without the other's way of sending the status.
-    parts[0] = toJson({
-      ...outcome,
-      ...(peerRelease === '0.8.0' ? { status: undefined } : seen.status !== 200 && { message: '' }),
-    });
     seen.sentBytes = parts[1]?.length ?? 0;
     return parts;
   };
@@ -93,9 +86,8 @@ test('a peer tests its route with a new connection, and sends no request on it',
   assert.equal(seen.requests, 1);
 });
 
-for (const release of ['0.8.0', '0.9.0'])
-  test(`the owner learns the HTTP status that a peer of ${release} got`, async (context) => {
-    const { seen, fetch } = await setUp(context, 'proxy', release);
-    seen.status = 403;
-    await assert.rejects(fetch('db.test:80'), { code: 'http_status', status: 403 });
-  });
+test('the owner learns the HTTP status that a peer got', async (context) => {
+  const { seen, fetch } = await setUp(context, 'proxy');
+  seen.status = 403;
+  await assert.rejects(fetch('db.test:80'), { code: 'http_status', status: 403 });
+});

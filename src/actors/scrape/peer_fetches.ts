@@ -15,7 +15,6 @@ import { isMachineLocal } from '../../lib/http/index.ts';
 import { fromFlat } from '../../lib/model/index.ts';
 import type { ClusterView, PeerChannel } from '../../storage/shards/index.ts';
 import { findTargetCall, nameOf, sharedHostOf, type TargetName } from '../discovery/target_names.ts';
-import { statusFrom0_8 } from './compat/status_0_8.ts';
 import type { ScrapePool } from './scrape_pool.ts';
 
 export const fetchKind = 'fetch';
@@ -34,7 +33,7 @@ interface FetchRequest {
 type FetchFailure = Pick<ScrapeError, 'code' | 'message' | 'status'> & { readonly isConnected: boolean };
 type FetchOutcome = Pick<HttpResponse, 'contentType' | 'encoding'> | FetchFailure;
 
-const errorOf = ({ code, message, status = statusFrom0_8(message) }: FetchFailure): ScrapeError =>
+const errorOf = ({ code, message, status }: FetchFailure): ScrapeError =>
   new ScrapeError(code, message, { status });
 
 export interface FetchDeps {

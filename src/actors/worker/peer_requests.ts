@@ -84,7 +84,6 @@ export class PeerRequests {
       case requestKinds.appends:
         return this.#fenced(request, () => this.#append(request));
       case requestKinds.part:
-      case requestKinds.write:
         return this.#fenced(request, () => this.#parts.partWriter.serve(request, context.signal));
       case requestKinds.replicate:
         return this.#replicate(request);

@@ -23,13 +23,13 @@ test('the common version counts live nodes, voters, and members that are down un
     versions.observe(peers, known);
     return versions.common(known, voters);
   };
-  assert.equal(common({ a: 8 }), 7, 'b has not been seen');
-  assert.equal(common({ a: 8 }, [member('a'), member('b', 'forgotten')]), 8);
-  assert.equal(common({ a: 8, b: 7 }), 7);
-  assert.equal(common({ a: 8, b: 8, joining: 7 }), 7);
-  assert.equal(common({ a: 8 }), 8, 'b went down after its upgrade');
-  assert.equal(common({ a: 8 }, members, ['a', 'unseen']), 7);
-  assert.equal(common({ a: 9, b: 9 }), 8, 'never beyond this release');
+  assert.equal(common({ a: 9 }), 8, 'b has not been seen');
+  assert.equal(common({ a: 9 }, [member('a'), member('b', 'forgotten')]), 9);
+  assert.equal(common({ a: 9, b: 8 }), 8);
+  assert.equal(common({ a: 9, b: 9, joining: 8 }), 8);
+  assert.equal(common({ a: 9 }), 9, 'b went down after its upgrade');
+  assert.equal(common({ a: 9 }, members, ['a', 'unseen']), 8);
+  assert.equal(common({ a: 10, b: 10 }), 9, 'never beyond this release');
 });
 
 test('the version never goes back, and a snapshot keeps it', () => {
@@ -74,9 +74,9 @@ test('one member holds the version, also while it is down, until it returns with
   const versions = new AnnouncedVersions();
   const members = [member('a'), member('b')];
   const common = (...holds: boolean[]): number => {
-    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 8, holdsVersion }));
+    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 9, holdsVersion }));
     versions.observe(alive, members);
     return versions.common(members, ['a']);
   };
-  assert.deepEqual([common(false, true), common(false), common(false, false)], [7, 7, 8]);
+  assert.deepEqual([common(false, true), common(false), common(false, false)], [8, 8, 9]);
 });

@@ -35,12 +35,12 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
 }
 
 function pendingUpgrade(members: Members): Problem[] {
-  if (members.hasVersion('0.9')) return [];
+  if (members.hasVersion('0.10')) return [];
   const behind = members
     .committed()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => !memberHasVersion(members.get(id)?.meta, '0.9'));
+    .filter((id) => !memberHasVersion(members.get(id)?.meta, '0.10'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];
@@ -55,8 +55,8 @@ function heldVersion(members: Members): Problem[] {
     .map(({ meta }) => meta.id)
     .sort()
     .join(', ')}`;
-  const message = members.hasVersion('0.9')
-    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.8.0`
-    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.8.0`;
+  const message = members.hasVersion('0.10')
+    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.9.0`
+    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.9.0`;
   return [{ code: 'version_held', severity: 'warning', message }];
 }

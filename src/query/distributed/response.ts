@@ -7,8 +7,6 @@ import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.
 import { type ShardFault, StaleTableError } from '../../lib/model/index.ts';
 import { SeriesApartError } from '../../lib/promql/index.ts';
 import { QueryError, type QueryErrorType } from '../promql/index.ts';
-import { faultKindFrom0_8 } from './compat/fault_0_8.ts';
-import { limitFrom0_8 } from './compat/limit_0_8.ts';
 import { type Misplaced, MisplacedSeriesError } from './placement_check.ts';
 import type { ShardRead } from './shard_reads.ts';
 
@@ -24,9 +22,7 @@ export interface Unreadable extends ShardFault {
   readonly shards: readonly number[];
 }
 
-/** Older executors write only the gaps. */
-interface WireNotes extends Omit<Unreadable, 'kind'> {
-  readonly kind?: Unreadable['kind'];
+interface WireNotes extends Unreadable {
   readonly reads?: readonly ShardRead[];
 }
 
@@ -56,7 +52,7 @@ export function* okResponseInSteps(
   const header =
     (unreadable ?? reads) === undefined
       ? [okByte]
-      : notesHeader({ shards: [], reason: '', ...unreadable, ...(reads && { reads }) });
+      : notesHeader({ shards: [], kind: 'unreadable', reason: '', ...unreadable, ...(reads && { reads }) });
   const response = new Uint8Array(header.length + payload.length);
   response.set(header);
   for (let at = 0; at < payload.length; at += bytesPerStep) {
@@ -106,7 +102,7 @@ export function openResponse(response: Uint8Array): Opened {
     const size = new DataView(response.buffer, response.byteOffset, response.byteLength).getUint32(1, true);
     const end = notesHeaderBytes + size;
     const text = new TextDecoder().decode(response.subarray(notesHeaderBytes, end));
-    const { reads, shards, reason, kind = faultKindFrom0_8(reason) } = JSON.parse(text) as WireNotes;
+    const { reads, shards, reason, kind } = JSON.parse(text) as WireNotes;
     return {
       payload: response.subarray(end),
       ...(shards.length === 0 ? {} : { unreadable: { shards, kind, reason } }),
@@ -114,8 +110,7 @@ export function openResponse(response: Uint8Array): Opened {
     };
   }
   const wire = JSON.parse(new TextDecoder().decode(response.subarray(1))) as WireError;
-  if (wire.errorType !== undefined)
-    throw new QueryError(wire.errorType, wire.message, { limit: wire.limit ?? limitFrom0_8(wire.message) });
+  if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message, { limit: wire.limit });
   if (wire.misplaced !== undefined) throw new MisplacedSeriesError(wire.misplaced);
   if (wire.code === seriesApart) throw new SeriesApartError();
   if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);

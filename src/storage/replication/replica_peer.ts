@@ -254,7 +254,7 @@ export class ReplicaPeer {
   #needsTurn({ shard }: { readonly shard: number }): boolean {
     const { view, moves } = this.#deps;
     const isBalancing = isBalancingTo(view.table.shards[shard], this.#node);
-    return isBalancing && view.hasVersion('0.9') && moves.wholeBytes(shard) >= turnBytesMin;
+    return isBalancing && moves.wholeBytes(shard) >= turnBytesMin;
   }
 
   #startCatchUps(): void {

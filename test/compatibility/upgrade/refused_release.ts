@@ -20,7 +20,7 @@ test(`running ${refusedRelease.version} nodes are refused, and upgrade all at on
   await cluster.stop('a');
   await untilProblem(
     cluster.launch('a', currentProgram),
-    /runs release 0\.7\.0 or older.* to 0\.8\.0 first, or stop all nodes/,
+    /runs release 0\.8\.0 or older.* to 0\.9\.0 first, or stop all nodes/,
   );
   // The others go on without it.
   await cluster.traffic.served();
@@ -40,7 +40,7 @@ test(`a ${release.version} cluster that is held at ${refusedRelease.version} is 
   await cluster.start(program, ['--cluster.hold-version']);
   await cluster.stop('a');
   const a = cluster.launch('a', currentProgram, ['--cluster.hold-version']);
-  await untilProblem(a, /holds the cluster at version 0\.7.* without --cluster\.hold-version first/);
+  await untilProblem(a, /holds the cluster at version 0\.8.* without --cluster\.hold-version first/);
   await cluster.traffic.served();
 
   await cluster.traffic.stop();

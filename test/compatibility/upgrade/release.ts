@@ -3,10 +3,16 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.8.0', commit: 'bc2f210853791e7445a88193092fda62289e0c34' } as const;
+export const release = { version: '0.9.0', commit: 'b5125216548b14c38299e13d0d3174194db6d08d' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
+  version: '0.8.0',
+  commit: 'bc2f210853791e7445a88193092fda62289e0c34',
+} as const;
+
+/** The second baseline of the release benchmark: it is faster than the last release under some loads. */
+export const fastOlderRelease = {
   version: '0.7.0',
   commit: '38724c46d5a090f8ab0fbbdd6493950ae9c0d534',
 } as const;

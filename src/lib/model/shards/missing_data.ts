@@ -18,7 +18,7 @@ export interface ShardFault {
    * - `doubt`: it was read, but another replica may know better.
    */
   readonly kind: 'unreadable' | 'bucket' | 'lost' | 'doubt';
-  /** For the warning. A coordinator of release 0.8.0 tells the kind by its first words. */
+  /** For the warning. */
   readonly reason: string;
 }
 

@@ -17,10 +17,8 @@ export const messageTypes = {
 export const requestKinds = {
   /** To a worker: batches for the shards that it owns. */
   appends: 'appends',
-  /** To a worker: an undecoded part of a client's request. Requires cluster version 0.9. */
+  /** To a worker: an undecoded part of a client's request. */
   part: 'part',
-  /** The same before that version. */
-  write: 'write',
   /** To a worker: WAL records and blocks for replicas. */
   replicate: 'replicate',
   /** To a worker: compares the stamps of replicas. */

@@ -9,7 +9,7 @@ import type { PartNumber } from './part_order.ts';
 import type { WriteTally } from './write_tally.ts';
 
 export interface ForwardedPart {
-  readonly number?: PartNumber;
+  readonly number: PartNumber;
   readonly sender: Sender;
   readonly isCompressed: boolean;
   readonly body: Uint8Array;
@@ -22,7 +22,7 @@ export type PartResponse = (WriteTally | MissingLabels) & {
 
 const header = new ByteWriter();
 
-export function encodePart({ number, sender, isCompressed, body }: Required<ForwardedPart>): Uint8Array {
+export function encodePart({ number, sender, isCompressed, body }: ForwardedPart): Uint8Array {
   header.reset();
   header.varint(number.entry);
   header.varint(number.own);

@@ -2,8 +2,7 @@
 import { Fingerprinter, type RemoteWriteMetrics, withFingerprints } from '../../../formats/remote/index.ts';
 import { CodedError, type Random, snappyCompress } from '../../../lib/base/index.ts';
 import { requestKinds } from '../../../lib/rpc/index.ts';
-import { actorErrorCodes, type ClusterView, type PeerChannel } from '../../shards/index.ts';
-import { decodeTally08, encodePart08 } from '../compat/parts_0_8.ts';
+import { actorErrorCodes, type PeerChannel } from '../../shards/index.ts';
 import { routeDeadlineMs } from '../router.ts';
 import { isOtlp, type Sender } from './decoders.ts';
 import { decodeResponse, encodePart, type PartResponse } from './part_codec.ts';
@@ -26,7 +25,6 @@ export interface OutgoingPart {
 }
 
 export interface PartSenderDeps {
-  readonly view: Pick<ClusterView, 'hasVersion'>;
   readonly peers: Pick<PeerChannel, 'write' | 'reachesWorker'>;
   readonly metrics: RemoteWriteMetrics;
   readonly random: Random;
@@ -48,12 +46,8 @@ export class PartSender {
 
   /** After a rejection the part may still be stored. */
   async send(part: OutgoingPart, signal: AbortSignal): Promise<WriteTally> {
-    const { view, peers } = this.#deps;
-    const { destination, sender, bytes } = part;
-    if (!view.hasVersion('0.9'))
-      return decodeTally08(
-        await this.#request(requestKinds.write, part, encodePart08(sender, bytes), signal),
-      );
+    const { peers } = this.#deps;
+    const { destination, sender } = part;
     // Until a node's workers are known, any of them may get a part, and each has its own key and order.
     const isKnown = peers.reachesWorker(destination.owner, destination.shards[0] as number);
     const stream = `${destination.worker} ${sender.key}`;
@@ -82,7 +76,7 @@ export class PartSender {
     const attempt = async (body: Uint8Array, hasLabels: boolean): Promise<PartResponse> => {
       // Fingerprints and values do not compress.
       const sent = { number, sender, isCompressed: hasLabels, body: hasLabels ? snappyCompress(body) : body };
-      const response = decodeResponse(await this.#request(requestKinds.part, part, encodePart(sent), signal));
+      const response = decodeResponse(await this.#request(part, encodePart(sent), signal));
       this.#noteKey(destination.worker, response.key);
       return response;
     };
@@ -100,14 +94,13 @@ export class PartSender {
     return response;
   }
 
-  #request(
-    kind: string,
-    { destination }: OutgoingPart,
-    payload: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<Uint8Array> {
+  #request({ destination }: OutgoingPart, payload: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
     const { owner, shards } = destination;
-    return this.#deps.peers.write(owner, { kind, shard: shards[0] as number, payload, deadlineMs }, signal);
+    return this.#deps.peers.write(
+      owner,
+      { kind: requestKinds.part, shard: shards[0] as number, payload, deadlineMs },
+      signal,
+    );
   }
 
   #noteKey(worker: string, hex: string | undefined): void {

@@ -12,7 +12,6 @@ import { pushedBody } from '../../../formats/remote/testing/pushed_bodies.ts';
 import { CodedError, silentLogger } from '../../../lib/base/index.ts';
 import { VirtualClock } from '../../../lib/base/testing/virtual_clock.ts';
 import type { ClientOrigin } from '../../shards/index.ts';
-import { decodeTally08, encodePart08 } from '../compat/parts_0_8.ts';
 import { emptyOutcome } from '../ingest_outcome.ts';
 import type { Router } from '../router.ts';
 import { loneWorker } from '../testing/lone_worker.ts';
@@ -150,11 +149,6 @@ test('an owner refuses parts beyond its budget until others are stored', async (
   await first;
   await send(3);
   assert.deepEqual(stored, [1, 3]);
-});
-
-test('a part of release 0.8.0 is stored, and gets the fields that its entry reads', async () => {
-  const response = await owner().serve('write', encodePart08(sender, partOf(1)));
-  assert.partialDeepStrictEqual(decodeTally08(response), { samplesWritten: 1, lingeredMs: 0 });
 });
 
 test('a bug in a decoder is logged and gets a 503, and an unreadable request keeps its 400', async (context) => {

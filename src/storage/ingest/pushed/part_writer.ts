@@ -2,10 +2,9 @@
 import { uncompressWrite } from '../../../formats/remote/index.ts';
 import { type Clock, CodedError, type Logger, snappySize } from '../../../lib/base/index.ts';
 import { withOwnedMetadata } from '../../../lib/model/index.ts';
-import { type ChannelRequest, requestKinds } from '../../../lib/rpc/index.ts';
+import type { ChannelRequest } from '../../../lib/rpc/index.ts';
 import { actorErrorCodes, type ClientOrigin, type ClusterView } from '../../shards/index.ts';
 import { cacheBudget, type WorkerMemory } from '../cache_budgets.ts';
-import { decodePart08, encodeTally08 } from '../compat/parts_0_8.ts';
 import type { Router } from '../router.ts';
 import {
   Decoders,
@@ -58,12 +57,10 @@ export class PartWriter {
     this.#order = new PartOrder(deps.clock);
   }
 
-  /** Serves a `part` or `write` request. Rejects with CodedError if its sender should plan the part again. */
+  /** Serves a `part` request. Rejects with CodedError if its sender should plan the part again. */
   async serve(request: ChannelRequest, signal: AbortSignal): Promise<Uint8Array> {
-    const { kind, payload, lastDeletion = 0, hasQuorum = false } = request;
+    const { payload, lastDeletion = 0, hasQuorum = false } = request;
     const origin = { forwarded: { lastDeletion, hasQuorum, signal } };
-    if (kind === requestKinds.write)
-      return encodeTally08((await this.#take(decodePart08(payload), origin)) as WriteTally);
     const response = await this.#take(decodePart(payload), origin);
     return encodeResponse({ ...response, key: this.decoders.offeredKey });
   }
