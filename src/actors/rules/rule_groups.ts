@@ -206,11 +206,11 @@ export class RuleGroups {
     const keys = (): RuleStateKeys => new RuleStateKeys(slot.group, namesakes);
     const shared = new ReplicatedRuleState(() => slot.shard, keys, this.#stateDeps());
     const consumer = (): string | undefined => slot.group.config.confinement?.consumer;
-    const deps: Omit<RuleGroupDeps, 'query' | 'append'> = {
+    const deps: Omit<RuleGroupDeps, keyof ReturnType<RuleSources['within']> | 'onStored'> = {
       shared,
       clock,
       log,
-      reportGap,
+      reportGap: (gap) => reportGap?.(gap),
       metrics: this.#metrics,
       stepInputs: {
         plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),
@@ -236,8 +236,8 @@ export class RuleGroups {
       replaceLeases(slot, leases);
       const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);
       slot.current = new RuleGroup(group.config, options, {
-        ...deps,
         ...sources.within(group.config.confinement),
+        ...deps,
         onStored,
       });
       return slot.current;

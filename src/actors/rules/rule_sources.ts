@@ -149,7 +149,7 @@ export class RuleSources {
             // No shard is readable for a worker that is splitting its stores.
             return { vector: [], incomplete: true, lacksPast: true, warnings: [errorText(error)] };
           }),
-      ...(confinement === undefined && { queryBatch: this.#queryBatch }),
+      queryBatch: confinement === undefined ? this.#queryBatch : undefined,
       holdReason: (type) => this.#disks.holdReason(type),
       missingSamples: async (metrics) => {
         const { refused, skipped } = await callThread(this.#deps.support, missingSamplesCall, metrics);

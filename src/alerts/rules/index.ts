@@ -28,13 +28,13 @@ export {
   RuleLimitError,
 } from './errors.ts';
 export { checkForeignWrites } from './foreign_writes.ts';
+export { RuleGroup, ruleGroupKey } from './group.ts';
 export {
   defaultResendDelayMs,
-  RuleGroup,
   type RuleGroupDeps,
   type RuleGroupOptions,
-  ruleGroupKey,
-} from './group.ts';
+  standaloneDeps,
+} from './group_deps.ts';
 export { groupDocument } from './group_document.ts';
 export {
   apiFile,

@@ -9,7 +9,7 @@ import {
   setStaleNaN,
 } from '../../lib/model/index.ts';
 import { parseRuleFile, type RuleGroupConfig } from './config.ts';
-import type { RuleGroupDeps } from './group.ts';
+import type { RuleGroupDeps } from './group_deps.ts';
 import type { SharedGroupState } from './shared_state.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 

@@ -3,7 +3,7 @@ import test from 'node:test';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import type { RuleConfig } from './config.ts';
 import { PartialWriteError, ResultsRefusedError } from './errors.ts';
-import type { RuleGroupDeps } from './group.ts';
+import type { RuleGroupDeps } from './group_deps.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { BatchQueryFunc, QueryResponse } from './types.ts';
 

@@ -33,7 +33,7 @@ export interface BatchedResponse {
 export interface BatchDeps {
   readonly queryBatch: BatchQueryFunc;
   /** The metric names that an expression selects. Undefined: any. */
-  readonly metricsRead?: (expr: string) => readonly string[] | undefined;
+  readonly metricsRead: (expr: string) => readonly string[] | undefined;
   readonly clock: Clock;
 }
 
@@ -90,7 +90,7 @@ export class QueryBatches {
 
   #knownOf(index: number): Known {
     const { expr } = (this.#rules[index] as Rule).config;
-    this.#known[index] ??= { metrics: this.#deps.metricsRead?.(expr), cost: 'new' };
+    this.#known[index] ??= { metrics: this.#deps.metricsRead(expr), cost: 'new' };
     return this.#known[index];
   }
 

@@ -21,3 +21,16 @@ export interface SharedGroupState {
   /** Removes the state of a group that is no longer configured. Never rejects. */
   clear(): Promise<void>;
 }
+
+/** For a group whose state lives in memory only. */
+export const unsharedState: SharedGroupState = {
+  isSuspended: false,
+  lifetimeMinMs: 0,
+  mustTakeOver: false,
+  attach: () => undefined,
+  takeOver: async () => undefined,
+  save: async () => true,
+  saveHolds: async () => undefined,
+  prune: async () => undefined,
+  clear: async () => undefined,
+};

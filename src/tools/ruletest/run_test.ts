@@ -5,6 +5,7 @@ import {
   defaultRestoreOptions,
   RuleGroup,
   type RuleGroupConfig,
+  standaloneDeps,
   type VectorSample,
 } from '../../alerts/rules/index.ts';
 import { errorText, silentLogger, systemClock } from '../../lib/base/index.ts';
@@ -86,6 +87,7 @@ class TestRun {
         restore: defaultRestoreOptions,
       },
       {
+        ...standaloneDeps(),
         query: async (expr, timeMs) => ({
           vector: await this.#query(expr, timeMs),
           incomplete: false,

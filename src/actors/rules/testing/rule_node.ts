@@ -5,6 +5,7 @@ import {
   type PostedAlert,
   type RuleGroupDeps,
   type RuleGroupView,
+  standaloneDeps,
 } from '../../../alerts/rules/index.ts';
 import type { ClusterNode, ControlCommand, KeyedEntry } from '../../../cluster/index.ts';
 import { fakeCluster } from '../../../cluster/testing/fake_cluster.ts';
@@ -81,6 +82,7 @@ export class RuleNode {
       'support',
     );
     this.#calls = calls;
+    const standaloneSources = standaloneDeps();
     new RuleGroups({
       calls: handlers,
       nodeId: id,
@@ -98,7 +100,7 @@ export class RuleNode {
         },
       },
       sources: {
-        within: () => sources,
+        within: () => ({ ...standaloneSources, ...sources }),
         configure: () => undefined,
         plannedReads: async () => [],
         activity: new QueryActivity(clock),

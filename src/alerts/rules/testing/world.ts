@@ -5,7 +5,8 @@
 import { type Clock, silentLogger } from '../../../lib/base/index.ts';
 import { isStaleNaN, Labels, type WriteBatch } from '../../../lib/model/index.ts';
 import type { RuleConfig, RuleGroupConfig } from '../config.ts';
-import { RuleGroup, type RuleGroupDeps, type RuleGroupOptions } from '../group.ts';
+import { RuleGroup } from '../group.ts';
+import { type RuleGroupDeps, type RuleGroupOptions, standaloneDeps } from '../group_deps.ts';
 import { defaultRestoreOptions } from '../restore.ts';
 import type { PostedAlert, QueryResponse, VectorSample } from '../types.ts';
 
@@ -80,6 +81,7 @@ export class RuleWorld {
         ...options,
       },
       {
+        ...standaloneDeps(),
         query: (expr, timeMs) => this.#query(expr, timeMs),
         append: (batch) => this.#append(batch),
         sendAlerts: (alerts) => this.#sink(alerts),

@@ -1,0 +1,83 @@
+/** Sends a group's alerts to the alert leader: after an evaluation, in place of one, and again for a new leader. */
+import { isHeartbeat } from '../../lib/model/index.ts';
+import { type Alert, isUnconfirmed } from './alert.ts';
+import type { AlertingRule } from './alerting_rule.ts';
+import type { GroupSetup, RuleGroupDeps } from './group_deps.ts';
+import { hasHalved, type LargeRules, smallAlertsMax } from './large_rules.ts';
+import { posterOf } from './outgoing.ts';
+import type { Step } from './step.ts';
+
+const alertsPerPostMax = 1000;
+
+type Deps = Pick<RuleGroupDeps, 'sendAlerts' | 'shared' | 'onRefusal' | 'clock' | 'log' | 'metrics'>;
+
+export class AlertSender {
+  readonly #group: GroupSetup;
+  readonly #deps: Deps;
+  readonly #large: LargeRules;
+
+  constructor(group: GroupSetup, deps: Deps, large: LargeRules) {
+    this.#group = group;
+    this.#deps = deps;
+    this.#large = large;
+  }
+
+  /** Saves the alerts first, so that the group's next node knows of every alert that was sent. */
+  send(rule: AlertingRule, { slotMs, signal, sends }: Step): void {
+    const { options, schedule } = this.#group;
+    const post = async (): Promise<void> => {
+      const due = rule.alertsToSend(slotMs, options.resendDelayMs, schedule.intervalMs);
+      await this.#post(rule, due, slotMs, signal);
+    };
+    sends.push(this.#deps.shared.save(rule).then(post));
+  }
+
+  /** For a rule that was not evaluated: the receiver would consider its alerts resolved. The heartbeat must lapse instead. */
+  renew(rule: AlertingRule, step: Step): void {
+    if (!isHeartbeat(rule.labels)) this.send(rule, step);
+  }
+
+  /** Sends every firing and recently resolved alert of these rules again. */
+  async resend(rules: readonly AlertingRule[], nowMs: number, signal: AbortSignal): Promise<void> {
+    const { options, schedule } = this.#group;
+    const validUntilMs = nowMs + 4 * Math.max(schedule.intervalMs, options.resendDelayMs);
+    const startMs = this.#deps.clock.monotonicMs();
+    const posts = rules.map((rule) => {
+      const due = rule.alerts.filter((alert) => alert.state !== 'pending' && !isUnconfirmed(alert, nowMs));
+      for (const alert of due) Object.assign(alert, { validUntilMs, lastSentAtMs: undefined });
+      const post = (own: AbortSignal): Promise<void> => this.#post(rule, due, nowMs, own);
+      // Its next evaluation sends them.
+      if (this.#large.isRunning(rule)) return undefined;
+      if (rule.alertCount <= smallAlertsMax) return post(signal);
+      return this.#large.wait(this.#large.run(rule, signal, post), startMs);
+    });
+    await Promise.all(posts);
+  }
+
+  /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
+  async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number, signal: AbortSignal): Promise<void> {
+    const { shared, clock, onRefusal, metrics, log } = this.#deps;
+    const { config, options, key } = this.#group;
+    const [consumer, { evaluatedResults }] = [config.confinement?.consumer ?? rule.name, rule.status];
+    if (due.length === 0 || shared.isSuspended) return;
+    // Relative to now: after a stalled evaluation, an end relative to the slot may be past and resolve the alert.
+    const earliestEndMs = shared.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
+    const hasEnded = (): boolean => signal.aborted || hasHalved(rule, evaluatedResults);
+    const toPosted = posterOf(rule.config.expr, options.outgoing);
+    try {
+      for (let at = 0; at < due.length && !signal.aborted; at += alertsPerPostMax) {
+        const alerts = due.slice(at, at + alertsPerPostMax);
+        const posted = alerts.flatMap((alert) => {
+          alert.validUntilMs = Math.max(alert.validUntilMs ?? 0, earliestEndMs);
+          return toPosted(alert) ?? [];
+        });
+        const refused = posted.length > 0 ? await this.#deps.sendAlerts(posted) : 0;
+        if (refused) onRefusal('alerts', consumer, refused, hasEnded);
+        for (const alert of alerts) alert.lastSentAtMs = slotMs;
+      }
+    } catch (error) {
+      metrics.alertSendFailures.inc({ rule_group: key });
+      log.warn({ group: config.name, rule: rule.name, err: error }, 'sending alerts failed');
+    }
+  }
+}
