@@ -5,9 +5,9 @@ export const layers: readonly (readonly string[])[] = [
   ['storage'],
   ['query', 'collect'],
   ['alerts', 'remote'],
-  ['server', 'actors'],
+  ['server', 'actors', 'bulk'],
   ['services'],
-  ['node', 'tools', 'bulk'],
+  ['node', 'tools'],
   ['cli'],
 ];
 
