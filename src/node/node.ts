@@ -32,6 +32,7 @@ import {
 } from '../services/status/index.ts';
 import { metricUseCall, UseCounts } from '../services/usage/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
+import { registerAlertmanagerClusterMetrics } from './alertmanager_cluster_metrics.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
@@ -252,6 +253,7 @@ export class TorchringNode {
       ...own,
       privateSummary: summarize,
     });
+    registerAlertmanagerClusterMetrics(this.#context.registry, cluster, own.config);
     this.#operator?.share(this.#services.peerLists);
     await this.#reloader.start(config);
     if (autoReloads(flags)) this.#reloader.watch(flags.configAutoReloadIntervalMs);

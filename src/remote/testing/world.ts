@@ -37,6 +37,8 @@ export class TestNode {
   readonly disk: MemoryDisk;
   /** Added to the writer's monotonic time. */
   skippedMs = 0;
+  /** Added to the writer's wall clock. */
+  wallSkippedMs = 0;
   #isOwner = false;
 
   private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number) {
@@ -58,7 +60,11 @@ export class TestNode {
       registry: this.registry,
       workers: 1,
       version: '1.2.3',
-      clock: { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + this.skippedMs },
+      clock: {
+        ...systemClock,
+        nowMs: () => systemClock.nowMs() + this.wallSkippedMs,
+        monotonicMs: () => systemClock.monotonicMs() + this.skippedMs,
+      },
       log: silentLogger,
       metadata: () => this.metadata,
       heartbeats: () => this.heartbeats,

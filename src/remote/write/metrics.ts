@@ -1,5 +1,6 @@
 /** The remote write metrics of one worker. The node adds them up, or takes the maximum where noted. */
-import { Counter, Gauge, Histogram, type Registry } from '../../lib/base/index.ts';
+import { type Clock, Counter, Gauge, Histogram, type Registry } from '../../lib/base/index.ts';
+import { BusyAverage } from './busy_average.ts';
 import { type Counts, noCounts } from './chunk.ts';
 
 const labelNames = ['remote_name', 'url'] as const;
@@ -14,6 +15,8 @@ const dropReasons = ['dropped_series', 'too_old', 'nhcb_in_rw1_not_supported'];
 export interface QueueStatus {
   readonly pending: Counts;
   readonly lagSeconds: number;
+  /** The highest timestamp that waits to be sent, or -Infinity. */
+  newestWaitingMs(): number;
   readonly requests: number;
   readonly capacity: number;
   readonly minShards: number;
@@ -67,6 +70,9 @@ const settingNames = {
   capacity: 'prometheus_remote_storage_shard_capacity',
   maxSamplesPerSend: 'prometheus_remote_storage_max_samples_per_send',
 } as const;
+
+/** As in Prometheus, the desired number of requests sends this share of the backlog in a second. */
+const catchUpPerSecond = 0.05;
 
 const seconds = (timeMs: number): number => Math.max(0, Math.floor(timeMs / 1000));
 
@@ -150,10 +156,16 @@ export class WriteMetrics {
       (queue) => queue.status().requests,
     );
     this.#gauge(
+      'prometheus_remote_storage_shards_desired',
+      'Requests that would have to be in flight to keep up, and to work off the backlog.',
+      'sum',
+      (queue) => queue.desiredRequests,
+    );
+    this.#gauge(
       'prometheus_remote_storage_queue_highest_timestamp_seconds',
-      'Highest timestamp accepted.',
+      'Highest timestamp that was sent or waits to be sent.',
       'max',
-      () => seconds(this.highestMs),
+      (queue) => seconds(Math.max(queue.highestSentMs, queue.status().newestWaitingMs())),
     );
     this.#gauge(
       'prometheus_remote_storage_queue_highest_sent_timestamp_seconds',
@@ -196,9 +208,12 @@ export class QueueMetrics {
   readonly #all: WriteMetrics;
   readonly labels: QueueLabels;
   readonly status: () => QueueStatus;
+  readonly #clock: Clock;
+  readonly #busy = new BusyAverage();
   highestSentMs = 0;
 
-  constructor(all: WriteMetrics, labels: QueueLabels, status: () => QueueStatus) {
+  constructor(all: WriteMetrics, labels: QueueLabels, status: () => QueueStatus, clock: Clock) {
+    this.#clock = clock;
     this.#all = all;
     this.labels = labels;
     this.status = status;
@@ -225,7 +240,14 @@ export class QueueMetrics {
     this.#all.bytes.samples.inc(this.labels, bytes);
   }
 
-  readonly observeDuration = (duration: number): void => this.#all.duration.observe(this.labels, duration);
+  readonly observeDuration = (duration: number): void => {
+    this.#all.duration.observe(this.labels, duration);
+    this.#busy.add(duration * 1000, this.#clock.monotonicMs());
+  };
+
+  get desiredRequests(): number {
+    return this.#busy.at(this.#clock.monotonicMs()) * (1 + catchUpPerSecond * this.status().lagSeconds);
+  }
 
   remove(): void {
     this.#all.queues.delete(this);

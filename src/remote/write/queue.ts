@@ -67,7 +67,7 @@ export class Queue {
     const { capacity, maxShards, maxSamplesPerSend } = config.queueConfig;
     const identity = { remote_name: config.name, url: shownUrl(config.url) };
     const log = deps.log.child(identity);
-    const metrics = new QueueMetrics(deps.metrics, identity, () => this.#status());
+    const metrics = new QueueMetrics(deps.metrics, identity, () => this.#status(), clock);
     const client = new WriteClient(config, { ...deps, log });
     this.config = config;
     this.labels = labels;
@@ -289,6 +289,17 @@ export class Queue {
       pending,
       lagSeconds: Math.max(0, this.#deps.clock.nowMs() - progressMs) / 1000,
       requests: this.#requests,
+      newestWaitingMs: () => this.#newestWaitingMs(),
     };
+  }
+
+  /**
+   * A backlog has not been relabeled yet, so it may hold nothing to send. It counts only while other samples wait in
+   * memory, which shows that the receiver is the reason for it.
+   */
+  #newestWaitingMs(): number {
+    const feeds = [...this.#feeds.values()];
+    if (feeds.every(({ queued }) => queued === 0)) return -never;
+    return Math.max(...feeds.map((feed) => feed.newestUnsentMs()));
   }
 }

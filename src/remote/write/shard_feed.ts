@@ -99,6 +99,15 @@ export class ShardFeed {
     return counts;
   }
 
+  /** The highest timestamp in the queue or the backlog, or -Infinity. */
+  newestUnsentMs(): number {
+    const last = this.#backlog.list.at(-1);
+    let newestMs = last === undefined ? -never : Math.min(last[1], this.#newestMs);
+    for (const { times, cursor, count } of this.#queue)
+      for (let at = cursor; at < count; at++) newestMs = Math.max(newestMs, times[at] as number);
+    return newestMs;
+  }
+
   /** Takes an append with its time range. Returns the position if it has to be stored in the same record. */
   accept(parts: SampleParts, series: () => Iterable<NewSeries>, range: Range): Position | undefined {
     const [fromMs, toMs] = range;
