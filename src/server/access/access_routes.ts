@@ -1,7 +1,15 @@
 /** `/api/v1/access`: logging in and out, the present user, and the audit log. Served beside every copy of the UI. */
 import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest } from 'fastify';
 import { scopeText } from '../../lib/model/index.ts';
-import { needs, Params, parseForm, plainError, plainErrorHandler, roles, sendData } from '../api/index.ts';
+import {
+  needs,
+  Params,
+  parseFormBody,
+  plainError,
+  plainErrorHandler,
+  roles,
+  sendData,
+} from '../api/index.ts';
 import { type AccessControl, sendDenial } from './access_control.ts';
 import type { Access } from './access_file.ts';
 import { originOf, readCookie, sessionCookie, setCookie } from './cookies.ts';
@@ -27,11 +35,7 @@ export interface AccessRoutesOptions {
 export const accessRoutes: FastifyPluginAsync<AccessRoutesOptions> = async (app, options) => {
   const { control } = options;
   app.removeAllContentTypeParsers();
-  app.addContentTypeParser(
-    '*',
-    { parseAs: 'string', bodyLimit: formBytesMax },
-    async (_request: FastifyRequest, body: string) => parseForm(body),
-  );
+  app.addContentTypeParser('*', { parseAs: 'buffer', bodyLimit: formBytesMax }, parseFormBody);
   app.setErrorHandler((error, request, reply) =>
     error instanceof Denial ? sendDenial(reply, error, control) : plainErrorHandler(error, request, reply),
   );

@@ -2,11 +2,15 @@
  * Query strings and form bodies as Go's net/url reads them, which clients of Prometheus have come to rely on: a pair with
  * a bad percent escape or a bare semicolon is left out and the others count; some routes report the first bad pair instead.
  */
+import type { FastifyRequest } from 'fastify';
 import { quoteGo } from '../../lib/model/index.ts';
 import { ApiError } from './errors.ts';
 
 /** Parsing more pairs would block this thread for too long. */
 const pairsMax = 200_000;
+
+/** Go's limit for a multipart form. */
+const partsMax = 1000;
 
 const badEscape = /%(?![0-9a-fA-F]{2}).{0,2}/su;
 
@@ -14,6 +18,8 @@ export interface Form {
   readonly values: URLSearchParams;
   /** Why the first bad pair was left out. */
   readonly fault?: string;
+  /** Go reads such a body after the query string, and any other form before it. */
+  readonly isMultipart?: boolean;
 }
 
 function faultOf(pair: string): string | undefined {
@@ -36,4 +42,25 @@ export function parseForm(text: string): Form {
   // The leading & keeps a question mark that belongs to the first name.
   const values = new URLSearchParams(`&${good.join('&')}`);
   return fault === undefined ? { values } : { values, fault };
+}
+
+/** As in Go, an uploaded file is no parameter, and a malformed body has none. Throws ApiError when there are too many parts. */
+async function parseMultipart(body: Buffer, contentType: string): Promise<Form> {
+  let parts = 0;
+  for (let at = body.indexOf('\r\n--'); at >= 0; at = body.indexOf('\r\n--', at + 1))
+    if (++parts > partsMax) throw new ApiError('bad_data', `more than ${partsMax} parts in a multipart form`);
+  const response = new Response(body, { headers: { 'content-type': contentType } });
+  const values = new URLSearchParams();
+  for (const [name, value] of await response.formData().catch(() => []))
+    if (typeof value === 'string') values.append(name, value);
+  return { values, isMultipart: true };
+}
+
+/** The body parser of the routes that take a form. */
+export async function parseFormBody(
+  { headers }: Pick<FastifyRequest, 'headers'>,
+  body: Buffer,
+): Promise<Form> {
+  const type = headers['content-type'] ?? '';
+  return /^\s*multipart\/form-data/i.test(type) ? parseMultipart(body, type) : parseForm(body.toString());
 }

@@ -58,7 +58,7 @@ export { sendParts } from './compression.ts';
 export { refuseCrossOriginChanges } from './cross_origin.ts';
 export { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from './documents.ts';
 export { ApiError } from './errors.ts';
-export { parseForm } from './form.ts';
+export { parseFormBody } from './form.ts';
 export { parseLabelsParam } from './labels_param.ts';
 export { badParam, blaming, Params } from './params.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';

@@ -1,5 +1,5 @@
 /**
- * Request parameters as Prometheus reads them: form body before query string, the first value of a name counts, an empty
+ * Request parameters as Prometheus reads them: URL-encoded body before query string, the first value of a name counts, an empty
  * one means absent. Every refusal names the parameter, in Prometheus' words.
  */
 import type { FastifyRequest } from 'fastify';
@@ -25,7 +25,9 @@ export class Params {
   static of(request: FastifyRequest): Params {
     const at = request.url.indexOf('?');
     const query = parseForm(at < 0 ? '' : request.url.slice(at + 1));
-    return new Params(isForm(request.body) ? [request.body, query] : [query]);
+    const { body } = request;
+    if (!isForm(body)) return new Params([query]);
+    return new Params(body.isMultipart ? [query, body] : [body, query]);
   }
 
   /** For routes that refuse a request with any malformed parameter. Throws ApiError. */

@@ -204,6 +204,16 @@ const form = (path: string, body: string): RawRequest => ({
   body: Buffer.from(body),
 });
 
+const multipart = (path: string, fields: Readonly<Record<string, string>>): RawRequest => {
+  const parts = Object.entries(fields).map(
+    ([name, value]) => `--cut\r\nContent-Disposition: form-data; name="${name}"\r\n\r\n${value}\r\n`,
+  );
+  return {
+    ...form(path, `${parts.join('')}--cut--\r\n`),
+    headers: { 'Content-Type': 'multipart/form-data; boundary=cut' },
+  };
+};
+
 export const requests: readonly RawRequest[] = [
   ...paths.map((path) => ({
     path: path.replaceAll('{', '%7B').replaceAll('}', '%7D').replaceAll('"', '%22'),
@@ -216,4 +226,7 @@ export const requests: readonly RawRequest[] = [
   form('format_query', 'query=a%2Bb'),
   form('admin/tsdb/delete_series', 'match[]=nothing'),
   form('label/job/values', ''),
+  multipart('query_range', { query: 'vector(1)+time()', start: '1', end: '9', step: '2' }),
+  multipart('query?query=1', { query: '2', time: '5' }),
+  multipart('format_query', { query: 'a+b' }),
 ];

@@ -1,11 +1,11 @@
 /** The Prometheus HTTP API as one fastify plugin. */
 
-import type { FastifyInstance, FastifyPluginAsync, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyPluginAsync } from 'fastify';
 import { type Clock, errorText, type Registry } from '../../../lib/base/index.ts';
 import { needs } from '../access.ts';
 import type { PrometheusBackend } from '../backend.ts';
 import { ApiError } from '../errors.ts';
-import { parseForm } from '../form.ts';
+import { parseFormBody } from '../form.ts';
 import { countRequests } from '../http_metrics.ts';
 import { plainError, plainErrorHandler, plainRefusal, refuseOtherMethods, statusOf } from '../refusals.ts';
 import { sendError } from '../respond.ts';
@@ -56,9 +56,9 @@ export interface PrometheusApiOptions extends ManagementOptions, AdminOptions, T
 function registerBodyParsers(app: FastifyInstance): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser(
-    'application/x-www-form-urlencoded',
+    ['application/x-www-form-urlencoded', 'multipart/form-data'],
     { parseAs: 'buffer', bodyLimit: formBytesMax },
-    async (_request: FastifyRequest, body: Buffer) => parseForm(body.toString()),
+    parseFormBody,
   );
   app.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, body, done) => done(null, body));
 }
