@@ -50,7 +50,7 @@ export class Administration {
     const { members, raft } = this.#cluster;
     const { membership, node, clock } = this.#deps;
     const [seen, nowMs] = [members.get(nodeId), clock.nowMs()];
-    const isDrained = members.committed().some((each) => each.id === nodeId && each.status === 'drained');
+    const isDrained = members.statusOf(nodeId) === 'drained';
     if (status === 'forgotten' && !isDrained && seen !== undefined && isLiving(seen.state))
       throw new ProposalError(proposalErrorCodes.refused, `${nodeId} is still running: drain it first`);
     const untilMs = clock.monotonicMs() + proposalDeadlineMs;

@@ -1,7 +1,7 @@
 /** Who is in the cluster, according to gossip and to the Raft group. */
 import { type ClusterVersion, clusterVersions } from '../control/cluster_version.ts';
 import type { GroupNode } from '../control/group_node.ts';
-import type { ControlMember } from '../control/members.ts';
+import type { ControlMember, MemberStatus } from '../control/members.ts';
 import type { Member, MemberMeta } from '../gossip/types.ts';
 import type { UnlistedData } from '../shards/unlisted_data.ts';
 import type { Membership } from './membership.ts';
@@ -56,6 +56,16 @@ export class Members {
   /** Whether a member may have data that the table does not list. */
   hasUnlistedData({ meta, incarnation }: Member): boolean {
     return meta.hasUnlistedData || this.#unlisted.isNewsOf(meta.id, incarnation);
+  }
+
+  /**
+   * The status that operators see. A member that may have unlisted data is still draining although the table no longer
+   * names it: if it stopped now, queries would warn about its data until it returned.
+   */
+  statusOf(id: string): MemberStatus {
+    const status = this.committed().find((member) => member.id === id)?.status ?? 'active';
+    const seen = this.get(id);
+    return status === 'drained' && seen !== undefined && this.hasUnlistedData(seen) ? 'draining' : status;
   }
 
   /** By state, without the forgotten members. */

@@ -9,12 +9,20 @@ import { transferKind } from '../../storage/transfer/index.ts';
 import type { Admin } from '../backends/admin.ts';
 
 interface Parts {
-  readonly cluster: ClusterParts<'unlisted'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'unlisted'>;
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
   readonly admin: Pick<Admin, 'transfer'>;
   readonly calls: Calls;
   readonly link: NodeLink;
   readonly clock: Clock;
+}
+
+/**
+ * A peer has lost the quorum, so this node may have WAL records that other replicas lack. A drained node has none, and
+ * may be stopped at any moment, after which its flag would make queries warn.
+ */
+async function noteUnlisted({ members, nodeId, unlisted }: Parts['cluster']): Promise<void> {
+  if (members.statusOf(nodeId) !== 'drained') await unlisted.share();
 }
 
 async function serve(
@@ -26,7 +34,7 @@ async function serve(
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
   if (kind === requestKinds.actor) return [await link.serve(decodeEnvelope(payload))];
   if (kind === transferKind) return [await admin.transfer(payload)];
-  if (kind === requestKinds.noteUnlisted) await cluster.unlisted.share();
+  if (kind === requestKinds.noteUnlisted) await noteUnlisted(cluster);
   else if (kind !== requestKinds.ping)
     throw new CodedError('bad_request', `unknown request kind ${JSON.stringify(kind)}`);
   return [];

@@ -13,6 +13,7 @@ function setUp(nodeId: string, statuses: Record<string, string>, stopped: string
       isLeader: () => nodeId === 't-0',
     },
     members: {
+      statusOf: (id: string) => statuses[id],
       committed: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
       get: (id: string) => ({ state: stopped.includes(id) ? 'left' : 'alive' }),
     },

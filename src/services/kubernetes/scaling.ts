@@ -41,7 +41,8 @@ export class Scaling {
   }
 
   #status(nodeId: string): string | undefined {
-    return this.#deps.cluster.members.committed().find(({ id }) => id === nodeId)?.status;
+    const { members } = this.#deps.cluster;
+    return members.committed().some(({ id }) => id === nodeId) ? members.statusOf(nodeId) : undefined;
   }
 
   /** Whether this node is scaled away, but the cluster still needs its shards or its vote. */

@@ -26,6 +26,7 @@ function statusOfA(asked: string[]): ClusterStatus {
     },
     members: {
       hasUnlistedData: () => false,
+      statusOf: (id: keyof typeof statuses) => statuses[id],
       all: () => [...'abc'].map((id) => ({ meta: { id, startedAtMs: 0 }, state: 'alive' }) as Member),
       committed: () => Object.entries(statuses).map(([id, status]) => ({ id, status })),
     },

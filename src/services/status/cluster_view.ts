@@ -27,7 +27,6 @@ export function clusterView(
   const owned = new Map<string, number>();
   for (const { owner } of shards) owned.set(owner, (owned.get(owner) ?? 0) + 1);
   const known = cluster.members.all().filter(({ state }) => state !== 'forgotten');
-  const statuses = new Map(cluster.members.committed().map(({ id, status }) => [id, status]));
   const { demoted, excluded } = cluster.health;
   const settings = committedSettings(cluster.members.committed(), (key) =>
     cluster.raft.keyed('feature').get(key),
@@ -39,7 +38,7 @@ export function clusterView(
     const isStarting = (starting.get(id) ?? 0) > clock.monotonicMs();
     return {
       ...memberView(member, clock),
-      status: statuses.get(id) ?? 'active',
+      status: cluster.members.statusOf(id),
       shards: owned.get(id) ?? 0,
       // If the start announcements have lapsed, the node failed to start. It is shown as dead rather than
       // stopped.

@@ -200,7 +200,7 @@ class Torture {
         await this.#pause(downMs);
         return node.start();
       case 'drain':
-        await this.#drain(node);
+        await this.#drain(node, downMs);
         return;
       case 'cut':
       case 'deafen':
@@ -238,8 +238,10 @@ class Torture {
     else this.#networks?.mend(index);
   }
 
-  async #drain({ id }: ProcessNode): Promise<void> {
-    const { url } = this.#cluster.nodes.find((node) => node.id !== id) as ProcessNode;
+  /** Stops the node as soon as it is drained. The other nodes must then serve complete results. */
+  async #drain(node: ProcessNode, downMs: number): Promise<void> {
+    const { id } = node;
+    const { url } = this.#cluster.nodes.find((other) => other !== node) as ProcessNode;
     const tell = (action: string): Promise<true> =>
       until(
         `${action} ${id}`,
@@ -258,6 +260,11 @@ class Torture {
       },
       { withinMs: drainMs },
     );
+    this.#hurt = [node];
+    await node.stop();
+    await this.#pause(downMs);
+    await this.#allComplete(this.#withData.filter((other) => other !== node));
+    await node.start();
     await tell('undrain');
   }
 
@@ -280,8 +287,8 @@ class Torture {
     );
   }
 
-  async #allComplete(): Promise<void> {
-    for (const node of this.#withData) {
+  async #allComplete(nodes: readonly ProcessNode[] = this.#withData): Promise<void> {
+    for (const node of nodes) {
       await until(
         `a complete answer at ${node.id}`,
         async () => {

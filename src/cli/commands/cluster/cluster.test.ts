@@ -78,6 +78,7 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
     },
     members: {
       hasUnlistedData: () => false,
+      statusOf: (id: string) => (id === 'b' ? 'draining' : 'active'),
       all: () => [known('c', 'dead'), known('b', 'suspect'), known('a', 'alive')],
       committed: () => [{ id: 'b', zone: '', role: 'node', status: 'draining' }],
     },

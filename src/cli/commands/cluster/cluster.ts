@@ -111,7 +111,10 @@ async function waitUntilDrained(client: ApiClient, nodeId: string, output: Clust
     const needed = shards.filter((one) => named(one).includes(nodeId)).map(({ shard }) => shard);
     const time = timeLeft(movements.filter(({ shard }) => needed.includes(shard)));
     const obstacle = verdict.problems.find(({ code }) => code === 'replicas_refused');
-    const text = `${count(needed.length, 'shard')} left to transfer${obstacle ? `. ${obstacle.reason}` : ''}`;
+    const text =
+      needed.length === 0 && member.hasUnlistedData
+        ? `${nodeId} has yet to pass on the samples that it stored without a quorum`
+        : `${count(needed.length, 'shard')} left to transfer${obstacle ? `. ${obstacle.reason}` : ''}`;
     if (text !== told) output.out(`${text}${time === '-' ? '' : `, ${time} to go`}\n`);
     told = text;
   }

@@ -87,6 +87,10 @@ function setMember(cluster: VirtualCluster, id: string, status: SettableStatus):
   });
 }
 
+/** Whether the first node reports the member as drained. */
+export const isDrained = ({ cluster }: VirtualNode, id: string): boolean =>
+  cluster?.members.statusOf(id) === 'drained';
+
 const injure: Readonly<Record<Injury, Injure>> = {
   ...injureDisk,
   kill: away((node) => node.kill()),
@@ -226,14 +230,13 @@ const injure: Readonly<Record<Injury, Injure>> = {
       cluster.table.shards.some(({ inSync }) => inSync.includes(node.id)),
     );
   },
-  drain: async (cluster, { id, isWitness }) => {
+  /** The node is stopped as soon as `cluster drain --wait` at a random node would return. */
+  drain: async (cluster, node) => {
+    const { id, isWitness } = node;
     if (isWitness) return;
     await setMember(cluster, id, 'draining');
-    await cluster.until(`${id} is drained`, () =>
-      cluster.table.shards.every(
-        ({ replicas, inSync, holders }) => ![...replicas, ...inSync, ...holders].includes(id),
-      ),
-    );
+    await cluster.until(`${id} is drained`, () => isDrained(cluster.world.oneOf(cluster.nodes), id));
+    await injure.restart(cluster, node);
     await setMember(cluster, id, 'active');
   },
   /** A node reaches only one peer, which is not the leader, continues with it, and then loses its disk. */
