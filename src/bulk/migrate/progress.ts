@@ -6,6 +6,9 @@ const terminalIntervalMs = 500;
 const logIntervalMs = 10_000;
 const clearLine = '\r\x1b[K';
 
+/** What a source needs to show the progress of opening it. */
+export type ProgressSink = Pick<Progress, 'begin' | 'update'>;
+
 export class Progress {
   readonly #write: (text: string) => void;
   readonly #clock: Clock;

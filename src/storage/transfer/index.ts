@@ -1,4 +1,4 @@
-export { blockLengthMaxMs } from './blocks.ts';
+export { blockLengthMaxMs, spanAt } from './blocks.ts';
 export { TransferClient } from './client.ts';
 export { ClusterApi, type NodeConnection } from './cluster_api.ts';
 export {

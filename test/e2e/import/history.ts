@@ -132,9 +132,10 @@ export async function startPrometheus(
   program: string,
   directory: string,
   flags: readonly string[] = [],
+  moreConfig = '',
 ): Promise<Server> {
   const config = join(testDirectory(context), 'prometheus.yml');
-  writeFileSync(config, 'storage: { tsdb: { out_of_order_time_window: 7d } }\n');
+  writeFileSync(config, `storage: { tsdb: { out_of_order_time_window: 7d } }\n${moreConfig}`);
   const [port = 0] = await freePorts(1);
   return startReal(context, program, port, [
     `--config.file=${config}`,
@@ -216,7 +217,7 @@ function outOfOrder(timesMs: readonly number[]): WriteBatch {
   return batch.finish();
 }
 
-async function post(url: string, batch: WriteBatch): Promise<void> {
+export async function post(url: string, batch: WriteBatch): Promise<void> {
   const response = await fetch(`${url}/api/v1/write`, { method: 'POST', body: encodeRemoteWrite(batch) });
   assert.equal(response.status, 204, await response.text());
 }

@@ -1,6 +1,5 @@
 /** `torchring import` and `torchring export` between a real Prometheus and three nodes, compared bit for bit. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { createServer, type RequestListener, request } from 'node:http';
@@ -18,19 +17,10 @@ import { until } from '../../../src/lib/base/testing/until.ts';
 import { api } from '../../compatibility/peers/compare.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
+import { torchring } from './command.ts';
 import { readRaw, startPrometheus, writeHistory } from './history.ts';
 
 const hourMs = 3_600_000;
-const bin = join(import.meta.dirname, '../../../bin/torchring');
-
-function torchring(stateHome: string, ...words: string[]) {
-  return new Promise<{ code: unknown; out: string; error: string }>((resolve) => {
-    const env = { ...process.env, XDG_STATE_HOME: stateHome };
-    execFile(process.execPath, [bin, ...words], { env }, (failure, out, error) =>
-      resolve({ code: failure?.code ?? 0, out, error }),
-    );
-  });
-}
 
 async function serve(context: Cleanup, listener: RequestListener): Promise<string> {
   const server = createServer(listener).listen(0, '127.0.0.1');

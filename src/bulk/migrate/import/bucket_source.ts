@@ -61,7 +61,10 @@ export async function openBucketSource(
       ...(parts.length > 0 && { needs: diskNeeds(parts, local, bytes, freeBytes) }),
       parts: parts.map((part) => ({
         ...part,
-        fetch: (onProgress) => local.keepOnly(part.positions, onProgress),
+        fetch: (onProgress) =>
+          local.keepOnly(part.positions, (bytes, total) =>
+            onProgress(`downloaded ${shownBytes(bytes)} of ${shownBytes(total)} for ${part.name}`),
+          ),
       })),
       close: () => local.close(),
     };

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '../../../lib/base/index.ts';
 import type { SeriesWriter, TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
-import { type Progress, shownBytes } from '../progress.ts';
+import type { Progress } from '../progress.ts';
 import { countSamples } from './count.ts';
 import type { Findings } from './findings.ts';
 import { emptyTally, type ResumeFile, type Tally } from './resume_file.ts';
@@ -102,7 +102,7 @@ export class Copy {
     const { clock, findings, saveIntervalMs } = this.#options;
     while (tally.groups < groupCount) {
       const known = findings.damage.size;
-      await fetchPart(part, onProgress);
+      await part.fetch?.((activity) => onProgress(0, activity));
       await this.#send(part, tally.groups, this.#writer, tally, () => onProgress(0));
       tally.damage.push(...[...findings.damage].slice(known));
       tally.groups++;
@@ -140,7 +140,7 @@ export class Copy {
     const { client, selectors } = this.#options;
     const count = await countSamples(client, tally, selectors, onProgress);
     if (count === tally.samples || count === this.#completeCounts.get(part)) return 0;
-    await fetchPart(part, onProgress);
+    await part.fetch?.((activity) => onProgress(0, activity));
     const checker = client.writer({ isCheckOnly: true });
     const checked = emptyTally();
     for (let group = 0; group < groupCount; group++) {
@@ -150,10 +150,4 @@ export class Copy {
     if (added === 0) this.#completeCounts.set(part, count);
     return added;
   }
-}
-
-async function fetchPart({ name, fetch }: Part, onProgress: OnProgress): Promise<void> {
-  await fetch?.((bytes, total) =>
-    onProgress(0, `downloaded ${shownBytes(bytes)} of ${shownBytes(total)} for ${name}`),
-  );
 }

@@ -7,6 +7,8 @@ export class Findings {
   /** The first reason for each block or file. */
   readonly damage: Map<string, string> = new Map();
   readonly warnings: Set<string> = new Set();
+  /** What the import does that the user may not expect, but that needs no action. */
+  readonly notes: Set<string> = new Set();
   /** The time range of the samples to import. */
   minMs: number = Infinity;
   maxMs: number = -Infinity;

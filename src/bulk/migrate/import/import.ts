@@ -1,7 +1,8 @@
 /** `torchring import`: reads a source, reports what it found, writes it to the cluster and verifies the result. */
 import { resolve } from 'node:path';
-import { type Clock, errorText } from '../../../lib/base/index.ts';
-import { type Bucket, isBucketUrl, openBucket, type S3Options } from '../../../storage/objects/index.ts';
+import { assert, type Clock, errorText } from '../../../lib/base/index.ts';
+import { shownUrl } from '../../../lib/http/index.ts';
+import { openBucket, type S3Options } from '../../../storage/objects/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
 import { counted, type Progress, shownTime } from '../progress.ts';
 import { openBucketSource } from './bucket_source.ts';
@@ -13,12 +14,22 @@ import { openPrometheus } from './prometheus_source.ts';
 import { planLines, summaryLines } from './report.ts';
 import { ResumeFile } from './resume_file.ts';
 import { type ImportSelection, Scope } from './scope.ts';
+import { openServer, type ProtocolName } from './server/server_source.ts';
+import type { ServerSettings } from './server/settings.ts';
+import { SourceServer, type SourceServerOptions } from './server/source_server.ts';
 import type { Source } from './source.ts';
 
+export interface ServerAccess extends Pick<SourceServerOptions, 'version' | 'requestsMax' | 'retryForMs'> {
+  readonly settings: ServerSettings;
+  readonly keepsExternalLabels?: boolean | undefined;
+}
+
 export interface ImportOptions extends ImportSelection {
-  readonly format: 'prometheus' | 'openmetrics';
-  /** For the format `prometheus`, also the URL of a bucket. */
+  readonly format: 'prometheus' | 'openmetrics' | ProtocolName;
+  /** For the format `prometheus`, also the URL of a bucket. For a protocol, the URL of the server. */
   readonly path: string;
+  /** Required for a protocol. */
+  readonly server?: ServerAccess | undefined;
   readonly s3?: S3Options;
   readonly isDryRun: boolean;
   /** Where the progress is saved. */
@@ -40,33 +51,68 @@ const overlapProbeMs = 600_000;
 
 /** Resolves with whether everything selected was readable and is in the cluster. Rejects with a message for the user. */
 export async function importSamples(options: ImportOptions, context: ImportContext): Promise<boolean> {
-  const { format, path, s3 = {} } = options;
-  const bucket = format === 'prometheus' ? await openBucket(path, s3, context.clock) : undefined;
+  const origin = await originOf(options, context);
   try {
-    return await importFrom(bucket, options, context);
+    return await importFrom(origin, options, context);
   } finally {
-    await bucket?.close();
+    await origin.close?.();
   }
 }
 
-async function importFrom(
-  bucket: Bucket | undefined,
-  options: ImportOptions,
-  context: ImportContext,
-): Promise<boolean> {
+interface Origin {
+  /** For messages, and for finding the progress of an earlier run. It has no password. */
+  readonly name: string;
+  /** Whatever else decides which samples the source has. */
+  readonly variant?: unknown;
+  open(scope: Scope): Source | Promise<Source>;
+  close?(): void | Promise<void>;
+}
+
+async function originOf(options: ImportOptions, { clock, progress }: ImportContext): Promise<Origin> {
+  const { format, path, s3 = {}, server: access } = options;
+  if (format === 'openmetrics')
+    return { name: resolve(path), open: (scope) => openOpenMetrics(path, scope, progress) };
+  if (format === 'prometheus') {
+    const bucket = await openBucket(path, s3, clock);
+    if (bucket === undefined)
+      return { name: resolve(path), open: (scope) => openPrometheus(path, scope, progress) };
+    return {
+      name: path,
+      open: (scope) => openBucketSource(bucket, scope, progress),
+      close: () => bucket.close(),
+    };
+  }
+  assert(access !== undefined, 'a protocol needs the settings of the server');
+  const { settings, keepsExternalLabels } = access;
+  const onRetry = (reason: string): void => progress.say(`Retrying: ${reason}`);
+  const server = new SourceServer(path, settings, { ...access, clock, onRetry });
+  const externalLabels = keepsExternalLabels ? {} : undefined;
+  const { signal } = new AbortController();
+  const { httpHeaders, basicAuth } = settings.httpClientConfig;
+  return {
+    name: server.url,
+    // Headers and the user name select the tenant.
+    variant: [keepsExternalLabels, settings.headers, httpHeaders, basicAuth?.username],
+    open: (scope) => openServer(server, { protocol: format, externalLabels, signal }, scope, progress),
+    close: () => server.close(),
+  };
+}
+
+async function importFrom(origin: Origin, options: ImportOptions, context: ImportContext): Promise<boolean> {
   const { client, progress, print } = context;
   const findings = new Findings((where, reason) => progress.say(`Error: ${where} is damaged: ${reason}`));
   const scope = new Scope(options, client, findings);
-  const open = options.format === 'prometheus' ? openPrometheus : openOpenMetrics;
-  const source = await (bucket === undefined
-    ? open(options.path, scope, progress)
-    : openBucketSource(bucket, scope, progress));
+  const source = await origin.open(scope);
   try {
-    if (options.format === 'prometheus' && source.parts.length > 0) await warnOfOverlap(client, findings);
-    for (const line of planLines(source, scope, client.info)) progress.say(line);
-    if (source.parts.length === 0) throw new Error(`no samples to import in ${options.path}`);
+    if (options.format !== 'openmetrics' && source.parts.length > 0) await warnOfOverlap(client, findings);
+    const plan = planLines(source, scope, client.info);
+    for (const line of plan) progress.say(line);
+    if (source.parts.length === 0) throw new Error(`no samples to import in ${shownUrl(options.path)}`);
     if (options.isDryRun) print('Dry run: nothing was imported.');
-    const isComplete = options.isDryRun || (await copyAndVerify(source, findings, options, context));
+    const isComplete = options.isDryRun || (await copyAndVerify(source, origin, findings, options, context));
+    // A server shows some things only while it is read.
+    for (const line of planLines(source, scope, client.info))
+      if (line.startsWith('Warning') && !plan.includes(line)) progress.say(line);
     if (findings.damage.size > 0)
       print(`Skipped damaged data in: ${[...findings.damage.keys()].join(', ')}.`);
     return isComplete && findings.damage.size === 0;
@@ -86,19 +132,21 @@ async function warnOfOverlap(client: TransferClient, { minMs, maxMs, warnings }:
 
 async function copyAndVerify(
   { parts }: Source,
+  origin: Origin,
   findings: Findings,
   options: ImportOptions,
   context: ImportContext,
 ): Promise<boolean> {
   const { clock, progress, print } = context;
-  const { path, selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
+  const { selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
   const command = [
-    isBucketUrl(path) ? path : resolve(path),
+    origin.name,
     selectors,
     range,
     labels,
     normalizes,
     options.replicaLabels,
+    ...(origin.variant === undefined ? [] : [origin.variant]),
   ];
   const resume = new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
   const copy = new Copy({ ...context, parts, selectors, findings, resume, saveIntervalMs });

@@ -2,7 +2,7 @@
 
 import { DataDirectory } from '../../../formats/prometheus_files/index.ts';
 import { errorText } from '../../../lib/base/index.ts';
-import type { Progress } from '../progress.ts';
+import type { ProgressSink } from '../progress.ts';
 import { BlockParts } from './block_parts.ts';
 import { describeBlocks, warnAboutDownsampled, warnAboutMarked, warnAboutReplicas } from './block_report.ts';
 import { withRanges } from './coverage.ts';
@@ -15,12 +15,13 @@ import { Spill, spillBytesDefault } from './spill.ts';
 export function openPrometheus(
   path: string,
   scope: Scope,
-  progress: Progress,
+  progress: ProgressSink,
   spillBytes: number = spillBytesDefault,
+  temporaryDirectory?: string,
 ): Source {
   const directory = openDirectory(path, scope);
-  const sorter = new SeriesSorter(spillBytes);
-  const lists = new Spill(spillBytes);
+  const sorter = new SeriesSorter(spillBytes, temporaryDirectory);
+  const lists = new Spill(spillBytes, temporaryDirectory);
   const close = (): void => {
     for (const opened of [directory, sorter, lists]) opened.close();
   };

@@ -10,19 +10,29 @@ function estimatedSamples({ parts }: Source): number {
   return parts.reduce((sum, part) => sum + part.samples, 0);
 }
 
-export function planLines(
+export function planLines(source: Source, scope: Scope, info: TransferClient['info']): string[] {
+  const { findings } = scope;
+  const lines: string[] = [];
+  if (source.parts.length > 0) {
+    const estimate = Math.ceil(estimatedSamples(source));
+    const found = estimate > 0 ? `Found about ${counted(estimate, 'sample')}` : 'Reading the samples';
+    lines.push(
+      `${found} from ${shownTime(findings.minMs)} to ${shownTime(findings.maxMs)} in ${source.description}.`,
+    );
+  }
+  if (source.needs !== undefined) lines.push(source.needs);
+  return [
+    ...lines,
+    ...findings.notes,
+    ...warningsOf(source, scope, info).map((warning) => `Warning: ${warning}`),
+  ];
+}
+
+export function warningsOf(
   source: Source,
   { findings, stored }: Scope,
   info: TransferClient['info'],
 ): string[] {
-  const lines: string[] = [];
-  if (source.parts.length > 0) {
-    const samples = counted(Math.ceil(estimatedSamples(source)), 'sample');
-    lines.push(
-      `Found about ${samples} from ${shownTime(findings.minMs)} to ${shownTime(findings.maxMs)} in ${source.description}.`,
-    );
-  }
-  if (source.needs !== undefined) lines.push(source.needs);
   const warnings = [...findings.warnings];
   if (findings.expired > 0) {
     const samples = `about ${counted(Math.ceil(findings.expired), 'sample')}`;
@@ -51,7 +61,7 @@ export function planLines(
         'scrape "1" as "1.0", so new samples go to another series. To join the two, import with --normalize-le-quantile.',
     );
   }
-  return [...lines, ...warnings.map((warning) => `Warning: ${warning}`)];
+  return warnings;
 }
 
 export interface Outcome {

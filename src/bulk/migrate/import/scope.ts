@@ -43,8 +43,9 @@ export class Scope {
   /** The part of it that the cluster would keep. */
   readonly stored: TimeRange;
   readonly replicaLabels: readonly string[];
+  /** Those of each selector. */
+  readonly matchers: readonly (readonly Matcher[])[];
   readonly #selection: ImportSelection;
-  readonly #matchers: readonly (readonly Matcher[])[];
   readonly #destination: Destination;
 
   constructor(selection: ImportSelection, destination: Destination, findings: Findings) {
@@ -57,7 +58,7 @@ export class Scope {
     };
     this.replicaLabels = selection.replicaLabels;
     this.#selection = selection;
-    this.#matchers = selection.selectors.map((selector) => parseSelector(selector));
+    this.matchers = selection.selectors.map((selector) => parseSelector(selector));
     this.#destination = destination;
   }
 
@@ -73,12 +74,12 @@ export class Scope {
         externalLabels,
       );
     const isInRange = minTimeMs <= this.selected.maxMs && maxTimeMs >= this.selected.minMs;
-    return isInRange && (this.#matchers.length === 0 || this.#matchers.some(agrees));
+    return isInRange && (this.matchers.length === 0 || this.matchers.some(agrees));
   }
 
   /** The labels under which a series of the source is imported, or undefined if it is not. */
   admit(labels: Labels): Labels | undefined {
-    if (this.#matchers.length > 0 && !this.#matchers.some((matchers) => matchesAll(matchers, labels)))
+    if (this.matchers.length > 0 && !this.matchers.some((matchers) => matchesAll(matchers, labels)))
       return undefined;
     if (!isCanonical(labels)) {
       this.findings.onDamage(

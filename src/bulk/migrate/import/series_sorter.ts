@@ -4,7 +4,7 @@ import {
   Cursor,
   damageText,
   type HeadChunk,
-  type RecordSample,
+  RecordSample,
   readChunk,
   Samples,
   type TimeRange,
@@ -22,10 +22,25 @@ import {
 import { Spill } from './spill.ts';
 
 /** A record is its kind, the reference of its series, the length of its payload and the payload. */
-const Kind = { series: 0, inOrder: 1, unordered: 2, chunk: 3, deletion: 4, eviction: 5 } as const;
+const Kind = {
+  series: 0,
+  inOrder: 1,
+  unordered: 2,
+  chunk: 3,
+  deletion: 4,
+  eviction: 5,
+  chunks: 6,
+  floats: 7,
+} as const;
 /** A sample's payload is its time and value, then its start time if it has one or is a histogram, then the histogram. */
 const plainFloatBytes = 16;
 const floatBytes = 24;
+
+/** A chunk in one of Prometheus' encodings. */
+export interface EncodedChunk {
+  readonly encoding: number;
+  readonly data: Uint8Array;
+}
 
 interface Gathered {
   readonly labels: Labels;
@@ -35,12 +50,14 @@ interface Gathered {
 
 export class SeriesSorter {
   readonly #budgetBytes: number;
+  readonly #directory: string | undefined;
   readonly #spill: Spill;
   readonly #payload = new ByteWriter();
 
-  constructor(budgetBytes: number) {
+  constructor(budgetBytes: number, temporaryDirectory?: string) {
     this.#budgetBytes = budgetBytes;
-    this.#spill = new Spill(budgetBytes);
+    this.#directory = temporaryDirectory;
+    this.#spill = new Spill(budgetBytes, temporaryDirectory);
   }
 
   /** From here on, `ref` stands for these labels in the partition. Several references may have the same labels. */
@@ -72,6 +89,36 @@ export class SeriesSorter {
     this.#finish(partition, Kind.chunk, chunk.ref);
   }
 
+  /** Adds a series with some of its chunks, under reference 0. `read` throws DamageError if one cannot be decoded. */
+  addChunks(partition: number, labels: Labels, chunks: readonly EncodedChunk[]): void {
+    this.addSeries(partition, 0, labels);
+    for (const { encoding, data } of chunks) {
+      this.#payload.u8(encoding);
+      this.#payload.block(data);
+    }
+    this.#finish(partition, Kind.chunks, 0);
+  }
+
+  /** Adds a series with some of its samples, in any order, under reference 0. */
+  addColumns(partition: number, { labels, timestamps, values, histograms }: SeriesColumns): void {
+    this.addSeries(partition, 0, labels);
+    if (histograms === undefined) {
+      const writer = this.#begin(partition, Kind.floats, 0, timestamps.length * plainFloatBytes);
+      writer.column(timestamps);
+      writer.column(values);
+      return;
+    }
+    const words = new Uint32Array(values.buffer, values.byteOffset, 2 * values.length);
+    const sample = new RecordSample();
+    for (let i = 0; i < timestamps.length; i++) {
+      sample.timeMs = timestamps[i] as number;
+      sample.low = words[2 * i] as number;
+      sample.high = words[2 * i + 1] as number;
+      sample.histogram = histograms.at(i) ?? undefined;
+      this.addSample(partition, sample, false);
+    }
+  }
+
   addDeletion(partition: number, ref: number, { minMs, maxMs }: TimeRange): void {
     this.#payload.f64(minMs);
     this.#payload.f64(maxMs);
@@ -90,7 +137,7 @@ export class SeriesSorter {
       yield* assemble(this.#spill, partition);
       return;
     }
-    const smaller = new Spill(this.#budgetBytes);
+    const smaller = new Spill(this.#budgetBytes, this.#directory);
     try {
       split(this.#spill.pieces(partition), smaller, count);
       for (let id = 0; id < count; id++) yield* assemble(smaller, id);
@@ -129,6 +176,11 @@ function split(pieces: Iterable<Uint8Array>, into: Spill, count: number): void {
       const payload = cursor.take(cursor.uvarint());
       if (kind === Kind.series) partitions.set(ref, crc32(piece.subarray(payload, cursor.at)) % count);
       const writer = into.writer(partitions.get(ref) ?? 0);
+      // A loop is faster for the short records of a WAL.
+      if (cursor.at - start > 64) {
+        writer.raw(piece.subarray(start, cursor.at));
+        continue;
+      }
       const to = writer.reserve(cursor.at - start) - start;
       for (let i = start; i < cursor.at; i++) writer.bytes[to + i] = piece[i] as number;
     }
@@ -168,6 +220,8 @@ function* assemble(spill: Spill, partition: number): Generator<SeriesColumns> {
     addSamples(records[Kind.inOrder] ?? [], true);
     const inOrder = samples.length;
     for (const offset of records[Kind.chunk] ?? []) addChunk(payloadAt(offset), samples, inOrder);
+    for (const offset of records[Kind.chunks] ?? []) addChunks(payloadAt(offset), samples);
+    for (const offset of records[Kind.floats] ?? []) addFloats(payloadAt(offset), samples);
     addSamples(records[Kind.unordered] ?? [], false);
     const deleted = records[Kind.deletion]?.map((offset) => rangeIn(payloadAt(offset)));
     if (deleted !== undefined) samples.restrict(0, { minMs: -Infinity, maxMs: Infinity }, deleted);
@@ -205,6 +259,21 @@ function gather(cursor: Cursor): Iterable<Gathered> {
     }
   }
   return byLabels.values();
+}
+
+function addChunks(payload: Buffer, samples: Samples): void {
+  for (const cursor = new Cursor(payload); cursor.remaining > 0; ) {
+    const encoding = cursor.byte();
+    readChunk(encoding, payload, cursor.take(cursor.uvarint()), cursor.at, samples);
+  }
+}
+
+function addFloats(payload: Buffer, samples: Samples): void {
+  const count = payload.length / plainFloatBytes;
+  samples.reserve(count);
+  new Uint8Array(samples.timestamps.buffer).set(payload.subarray(0, 8 * count), 8 * samples.length);
+  new Uint8Array(samples.words.buffer).set(payload.subarray(8 * count), 8 * samples.length);
+  samples.length += count;
 }
 
 function rangeIn(payload: Buffer): TimeRange {

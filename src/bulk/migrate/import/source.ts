@@ -11,12 +11,12 @@ export interface Part {
   readonly name: string;
   /** Equal in a later run only if the part has the same samples. */
   readonly key: string;
-  /** Whole days; absent for the head. */
+  /** Whole days, or two hours of the current day; absent for the head. */
   readonly span?: BlockSpan;
   /** An estimate. */
   readonly samples: number;
-  /** If present, makes the part readable until another is fetched. `onProgress` receives the bytes downloaded and to download. */
-  readonly fetch?: (onProgress: (bytes: number, total: number) => void) => Promise<void>;
+  /** If present, makes the part readable until another is fetched. `onProgress` receives a description of how far it is. */
+  readonly fetch?: (onProgress: (activity: string) => void) => Promise<void>;
   /** Can be called again. The columns are valid until the next series. */
   read(group: number): Iterable<SeriesColumns>;
 }

@@ -16,6 +16,7 @@ interface Partition {
 
 export class Spill {
   readonly #budgetBytes: number;
+  readonly #directory: string | undefined;
   readonly #partitions = new Map<number, Partition>();
   #bufferedBytes = 0;
   #last = new ByteWriter(0);
@@ -23,7 +24,9 @@ export class Spill {
   #descriptor: number | undefined;
   #fileBytes = 0;
 
-  constructor(budgetBytes: number) {
+  /** `directory` is for the temporary file. Default: `$TMPDIR`. */
+  constructor(budgetBytes: number, directory?: string) {
+    this.#directory = directory;
     this.#budgetBytes = budgetBytes;
   }
 
@@ -66,7 +69,7 @@ export class Spill {
 
   #flush(): void {
     try {
-      this.#descriptor ??= withTemporaryPath((path) => openSync(path, 'w+'));
+      this.#descriptor ??= withTemporaryPath((path) => openSync(path, 'w+'), this.#directory);
       for (const partition of this.#partitions.values()) {
         const { buffer } = partition;
         if (buffer === undefined) continue;
@@ -78,7 +81,7 @@ export class Spill {
         this.#fileBytes += compressed.length;
       }
     } catch (error) {
-      throw temporaryFileError(error);
+      throw temporaryFileError(error, this.#directory);
     }
     this.#bufferedBytes = 0;
   }

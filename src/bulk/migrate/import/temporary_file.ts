@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { errorText } from '../../../lib/base/index.ts';
 
-export function withTemporaryPath<T>(open: (path: string) => T): T {
-  const directory = mkdtempSync(join(tmpdir(), 'torchring-import-'));
+export function withTemporaryPath<T>(open: (path: string) => T, parent: string = tmpdir()): T {
+  const directory = mkdtempSync(join(parent, 'torchring-import-'));
   try {
     return open(join(directory, 'file'));
   } finally {
@@ -13,7 +13,9 @@ export function withTemporaryPath<T>(open: (path: string) => T): T {
   }
 }
 
-export function temporaryFileError(cause: unknown): Error {
+export function temporaryFileError(cause: unknown, parent?: string): Error {
+  if (parent !== undefined)
+    return new Error(`cannot write a temporary file in ${parent}: ${errorText(cause)}`);
   return new Error(
     `cannot write a temporary file in ${tmpdir()}; set TMPDIR to another directory: ${errorText(cause)}`,
   );

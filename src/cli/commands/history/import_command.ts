@@ -2,8 +2,9 @@
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { importSamples } from '../../../bulk/migrate/index.ts';
+import { importSamples, readServerSettings } from '../../../bulk/migrate/index.ts';
 import { systemClock } from '../../../lib/base/index.ts';
+import { version } from '../../../node/index.ts';
 import type { Cli } from '../../command.ts';
 import { addS3Options, type LocationValues, s3OptionsOf } from '../backup/options.ts';
 import { addSelectionOptions, type SelectionValues, selectionOf, withCluster } from './options.ts';
@@ -15,6 +16,9 @@ interface ImportValues extends SelectionValues, LocationValues {
   readonly replicaLabel?: readonly string[];
   readonly normalizeLeQuantile?: boolean;
   readonly dryRun?: boolean;
+  readonly 'source.config.file'?: string;
+  readonly 'source.concurrency'?: number;
+  readonly keepExternalLabels?: boolean;
 }
 
 const sources = [
@@ -30,7 +34,27 @@ const sources = [
     '<file>',
     'a file, gzipped if it ends in .gz, or - for standard input',
   ],
+  [
+    'remote-read',
+    'Import from a running Prometheus, Mimir or Grafana Cloud, by remote read',
+    '<source-url>',
+    'what precedes /api/v1/, such as http://prometheus:9090 or http://mimir:8080/prometheus',
+  ],
+  [
+    'victoriametrics',
+    'Import from a running VictoriaMetrics',
+    '<source-url>',
+    'such as http://victoria:8428, or http://vmselect:8481/select/TENANT/prometheus for a cluster',
+  ],
+  [
+    'query',
+    'Import from Thanos, or any server with the query API; staleness markers are lost',
+    '<source-url>',
+    'what precedes /api/v1/, such as http://thanos-query:10902',
+  ],
 ] as const;
+
+const concurrencyMax = 16;
 
 export function register(program: Command, cli: Cli): void {
   const parent = program.command('import').description('Import history into a running cluster');
@@ -44,6 +68,8 @@ export function register(program: Command, cli: Cli): void {
         addReplicaLabel,
       );
     }
+    const isServer = argument === '<source-url>';
+    if (isServer) addServerOptions(command, format === 'remote-read');
     command
       .option(
         '--label <name=value>',
@@ -72,6 +98,7 @@ export function register(program: Command, cli: Cli): void {
               ...selectionOf(values),
               format,
               path,
+              server: isServer ? serverOf(values) : undefined,
               s3: s3OptionsOf(values),
               labels,
               replicaLabels,
@@ -84,6 +111,40 @@ export function register(program: Command, cli: Cli): void {
         }),
       );
   }
+}
+
+function addServerOptions(command: Command, addsExternalLabels: boolean): void {
+  command
+    .option(
+      '--source.config.file <path>',
+      'Credentials and TLS for the source: the fields of --http.config.file, and headers and sigv4 as in remote_write.',
+    )
+    .option(
+      '--source.concurrency <count>',
+      'Maximum number of concurrent requests to the source.',
+      parseConcurrency,
+      2,
+    );
+  if (addsExternalLabels)
+    command.option(
+      '--keep-external-labels',
+      'Keep the external labels that Prometheus adds to every series.',
+    );
+}
+
+function serverOf(values: ImportValues): Parameters<typeof importSamples>[0]['server'] {
+  return {
+    version,
+    settings: readServerSettings(values['source.config.file']),
+    requestsMax: values['source.concurrency'],
+    keepsExternalLabels: values.keepExternalLabels,
+  };
+}
+
+function parseConcurrency(text: string): number {
+  const count = Number(text);
+  if (Number.isInteger(count) && count >= 1 && count <= concurrencyMax) return count;
+  throw new InvalidArgumentError(`It must be a whole number from 1 to ${concurrencyMax}.`);
 }
 
 function stateDirectory(): string {

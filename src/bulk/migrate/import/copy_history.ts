@@ -1,0 +1,136 @@
+/** An import for a caller that keeps its own progress, such as a node that takes over from Prometheus. */
+import type { TimeRange } from '../../../formats/prometheus_files/index.ts';
+import { nextTurn, untilAborted } from '../../../lib/base/index.ts';
+import type { SeriesColumns } from '../../../lib/model/index.ts';
+import { type ClusterApi, TransferClient, type WriteCounts } from '../../../storage/transfer/index.ts';
+import type { ProgressSink } from '../progress.ts';
+import { Findings } from './findings.ts';
+import { openPrometheus } from './prometheus_source.ts';
+import { warningsOf } from './report.ts';
+import { Scope } from './scope.ts';
+import type { ExternalLabels } from './server/external_labels.ts';
+import { openServer } from './server/server_source.ts';
+import type { SourceServer } from './server/source_server.ts';
+import { groupCount, type Part, type Source } from './source.ts';
+import { spillBytesDefault } from './spill.ts';
+
+export type HistoryOrigin = { readonly server: SourceServer } | { readonly directory: string };
+
+export interface HistoryProgress {
+  /** All samples from this time to the end of the range are on the disks of all in-sync replicas. */
+  readonly completeFromMs: number;
+  /** The source has no selected samples before this time. */
+  readonly oldestMs: number;
+  /** An estimate, from 0 to 1. */
+  readonly share: number;
+  /** Those that have been read and have passed the filter. */
+  readonly samples: number;
+}
+
+export interface HistoryOptions {
+  readonly api: ClusterApi;
+  readonly range: TimeRange;
+  /** A series must match one of them, if there are any. */
+  readonly selectors?: readonly string[];
+  /** The server's, if the caller knows them already. */
+  readonly externalLabels?: ExternalLabels | undefined;
+  /**
+   * Yields what is to be written. It is called for each period and each group of shards, and is given each of their series
+   * once, without external labels. The columns of a series are valid until the next one is requested.
+   */
+  readonly filter?: (series: AsyncIterable<SeriesColumns>, period: TimeRange) => AsyncIterable<SeriesColumns>;
+  /** An existing directory, for files that have no name once they are open. */
+  readonly temporaryDirectory: string;
+  readonly signal: AbortSignal;
+  readonly onProgress?: (progress: HistoryProgress) => void;
+}
+
+export interface HistoryOutcome {
+  readonly counts: WriteCounts;
+  readonly warnings: string[];
+  /** The files or blocks of a directory that were skipped in part, each with the reason. */
+  readonly damage: string[];
+}
+
+const silent: ProgressSink = { begin() {}, update() {} };
+/** Reading is synchronous. After this many samples it lets the requests in flight advance. */
+const samplesPerTurn = 100_000;
+/** A series takes about as long as this many samples. */
+const seriesCostSamples = 100;
+
+/** Copies by remote read or from a Prometheus directory, newest period first. Rejects with a message for the user, or the signal's reason. */
+export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions): Promise<HistoryOutcome> {
+  const { api, range, selectors = [], externalLabels, temporaryDirectory, signal } = options;
+  const client = await untilAborted(TransferClient.open(api), signal);
+  const findings = new Findings(() => {});
+  const scope = new Scope(
+    { selectors, range, labels: [], replicaLabels: [], normalizes: false },
+    client,
+    findings,
+  );
+  const source =
+    'server' in origin
+      ? await openServer(
+          origin.server,
+          { protocol: 'remote-read', externalLabels, signal, temporaryDirectory },
+          scope,
+          silent,
+        )
+      : openPrometheus(origin.directory, scope, silent, spillBytesDefault, temporaryDirectory);
+  try {
+    const counts = await copyParts(source, client, findings, options);
+    const damage = [...findings.damage].map(([where, reason]) => `${where}: ${reason}`);
+    return { counts, warnings: warningsOf(source, scope, client.info), damage };
+  } finally {
+    source.close();
+  }
+}
+
+async function copyParts(
+  { parts }: Source,
+  client: TransferClient,
+  findings: Findings,
+  { api, range, filter = (series) => series, signal, onProgress }: HistoryOptions,
+): Promise<WriteCounts> {
+  const writer = client.writer();
+  const weightOf = (part: Part): number => part.samples || 1;
+  const total = parts.reduce((sum, part) => sum + weightOf(part), 0);
+  const oldestMs = parts.length === 0 ? range.maxMs : findings.minMs;
+  const state = { completeFromMs: range.maxMs + 1, oldestMs, share: 0, samples: 0 };
+  let [done, read, sinceTurn] = [0, 0, 0];
+  async function* paced(part: Part, group: number): AsyncGenerator<SeriesColumns> {
+    for (const series of part.read(group)) {
+      signal.throwIfAborted();
+      read += series.timestamps.length;
+      sinceTurn += series.timestamps.length + seriesCostSamples;
+      yield series;
+      if (sinceTurn < samplesPerTurn) continue;
+      sinceTurn = 0;
+      await nextTurn(api.clock);
+      onProgress?.({ ...state, share: (done + Math.min(read, 0.99 * weightOf(part))) / total });
+    }
+  }
+  onProgress?.({ ...state });
+  for (const [i, part] of parts.entries()) {
+    await part.fetch?.(() => {});
+    const { startMs = 0, lengthMs = Infinity } = part.span ?? {};
+    const period = {
+      minMs: Math.max(findings.minMs, startMs),
+      maxMs: Math.min(findings.maxMs, startMs + lengthMs - 1),
+    };
+    for (let group = 0; group < groupCount; group++) {
+      for await (const series of filter(paced(part, group), period)) {
+        state.samples += series.timestamps.length;
+        await writer.add(series, part.span);
+      }
+    }
+    await untilAborted(writer.flush(), signal);
+    [done, read] = [done + weightOf(part), 0];
+    const next = parts[i + 1]?.span;
+    if (next === undefined) continue;
+    state.completeFromMs = Math.min(findings.maxMs + 1, next.startMs + next.lengthMs);
+    onProgress?.({ ...state, share: done / total });
+  }
+  onProgress?.({ ...state, completeFromMs: range.minMs, share: 1 });
+  return writer.flush();
+}

@@ -1,0 +1,78 @@
+/** Keeps one period of a server's samples in a temporary file, sorted by group, and downloads the next one meanwhile. */
+import { damageText, type TimeRange } from '../../../../formats/prometheus_files/index.ts';
+import { type SeriesColumns, seriesWithin } from '../../../../lib/model/index.ts';
+import { SeriesSorter } from '../series_sorter.ts';
+import { spillBytesDefault } from '../spill.ts';
+import type { Downloader } from './downloader.ts';
+
+interface Download {
+  readonly sorter: SeriesSorter;
+  readonly abort: AbortController;
+  readonly done: Promise<void>;
+  onProgress?: ((share: number) => void) | undefined;
+}
+
+export class DownloadedPeriods {
+  readonly #downloader: Downloader;
+  readonly #signal: AbortSignal;
+  readonly #directory: string | undefined;
+  readonly #downloads = new Map<TimeRange, Download>();
+
+  constructor(downloader: Downloader, signal: AbortSignal, temporaryDirectory: string | undefined) {
+    this.#downloader = downloader;
+    this.#signal = signal;
+    this.#directory = temporaryDirectory;
+  }
+
+  /** Makes `range` readable, starts to download `next`, and drops any other. */
+  async fetch(
+    range: TimeRange,
+    next: TimeRange | undefined,
+    onProgress: (share: number) => void,
+  ): Promise<void> {
+    for (const other of this.#downloads.keys()) if (other !== range && other !== next) this.#drop(other);
+    // Only one download runs at a time.
+    if (!this.#downloads.has(range)) this.close();
+    const download = this.#start(range);
+    download.onProgress = onProgress;
+    await download.done;
+    if (next !== undefined) this.#start(next);
+  }
+
+  *read(range: TimeRange, group: number): Generator<SeriesColumns> {
+    try {
+      for (const all of (this.#downloads.get(range) as Download).sorter.read(group)) {
+        const series = seriesWithin(all, range.minMs, range.maxMs);
+        if (series.timestamps.length > 0) yield series;
+      }
+    } catch (error) {
+      throw new Error(`the source sent a chunk that cannot be read: ${damageText(error)}`);
+    }
+  }
+
+  close(): void {
+    for (const range of this.#downloads.keys()) this.#drop(range);
+  }
+
+  #start(range: TimeRange): Download {
+    const known = this.#downloads.get(range);
+    if (known !== undefined) return known;
+    const sorter = new SeriesSorter(spillBytesDefault, this.#directory);
+    const abort = new AbortController();
+    const signal = AbortSignal.any([this.#signal, abort.signal]);
+    const done = this.#downloader.download(range, sorter, signal, (share) => download.onProgress?.(share));
+    // The failure is reported when the period is fetched.
+    done.catch(() => undefined);
+    const download: Download = { sorter, abort, done };
+    this.#downloads.set(range, download);
+    return download;
+  }
+
+  #drop(range: TimeRange): void {
+    const { abort, done, sorter } = this.#downloads.get(range) as Download;
+    this.#downloads.delete(range);
+    abort.abort();
+    const close = (): void => sorter.close();
+    done.then(close, close);
+  }
+}

@@ -1,0 +1,180 @@
+/**
+ * Downloads all selected series of a time range, in requests that the source can bear. Each request names a few metrics.
+ * Their sizes are known from the previous download, so that a metric with many series is read in shorter ranges.
+ */
+import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
+import { type Labels, Matcher, metricNameLabel } from '../../../../lib/model/index.ts';
+import { shownTime } from '../../progress.ts';
+import type { Scope } from '../scope.ts';
+import type { SeriesSorter } from '../series_sorter.ts';
+import { dayMs } from '../source.ts';
+import { labelValues } from './label_api.ts';
+import type { Protocol, SeriesSink } from './protocol.ts';
+import { SourceError } from './source_error.ts';
+import type { SourceServer } from './source_server.ts';
+
+/** What one request asks for. */
+interface Piece {
+  readonly names: readonly string[];
+  readonly range: TimeRange;
+  /** The other matchers of one of the user's selectors. */
+  readonly matchers: readonly Matcher[];
+}
+
+/** Keeps a selector well below the 16 KiB that VictoriaMetrics allows. */
+const namesMax = 64;
+/** Samples per millisecond of a metric that has not been read yet: 200 series at 15 s. */
+const assumedRate = 200 / 15_000;
+/** A piece with one metric and a range this short is not divided further. */
+const rangeMsMin = 10_000;
+/** After a limit, requests ask for less, but not for fewer samples than this unless they hit a limit too. */
+const requestSamplesMin = 20_000;
+
+export class Downloader {
+  readonly #server: SourceServer;
+  readonly #protocol: Protocol;
+  readonly #scope: Scope;
+  /** Samples per millisecond, by metric name. */
+  #rates = new Map<string, number>();
+  #requestSamplesMax = Infinity;
+
+  constructor(server: SourceServer, protocol: Protocol, scope: Scope) {
+    this.#server = server;
+    this.#protocol = protocol;
+    this.#scope = scope;
+  }
+
+  /** Each series goes to the partition of its group. `onProgress` receives the share of the expected samples that has been requested. */
+  async download(
+    range: TimeRange,
+    sorter: SeriesSorter,
+    signal: AbortSignal,
+    onProgress: (share: number) => void,
+  ): Promise<void> {
+    const names = await labelValues(this.#server, metricNameLabel, range, signal);
+    if (this.#protocol.hasNamelessSeries && names.length > 0) names.push('');
+    const sink = new SortingSink(this.#scope, sorter);
+    const pieces = this.#wholePieces(names, range);
+    const weightOf = (piece: Piece): number =>
+      this.#samplesOf(piece) + (piece.names.length * lengthOf(piece.range)) / lengthOf(range);
+    const total = pieces.reduce((sum, piece) => sum + weightOf(piece), 0);
+    let done = 0;
+    const failed = new AbortController();
+    const either = AbortSignal.any([signal, failed.signal]);
+    const work = async (): Promise<void> => {
+      for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
+        const halves = await this.#readOrDivide(piece, sink, either);
+        pieces.push(...halves);
+        if (halves.length === 0) done += weightOf(piece);
+        onProgress(done / total);
+        either.throwIfAborted();
+      }
+    };
+    const workers = Array.from({ length: this.#server.requestsMax }, () =>
+      work().catch((error) => failed.abort(error)),
+    );
+    await Promise.all(workers);
+    either.throwIfAborted();
+    const rateOf = (name: string): number =>
+      Math.max((sink.samples.get(name) ?? 0) / lengthOf(range), (this.#rates.get(name) ?? 0) / 2);
+    if (sink.samples.size > 0) this.#rates = new Map(names.map((name) => [name, rateOf(name)]));
+  }
+
+  #wholePieces(all: readonly string[], range: TimeRange): Piece[] {
+    const { matchers: selectors } = this.#scope;
+    return (selectors.length === 0 ? [[]] : selectors).flatMap((selector) => {
+      const matchers = selector.filter(({ name }) => name !== metricNameLabel);
+      const onName = selector.filter(({ name }) => name === metricNameLabel);
+      const names = all.filter((name) => onName.every((matcher) => matcher.matches(name)));
+      return Array.from({ length: Math.ceil(names.length / namesMax) }, (_, i) => ({
+        names: names.slice(i * namesMax, (i + 1) * namesMax),
+        range,
+        matchers,
+      }));
+    });
+  }
+
+  #samplesOf({ names, range }: Piece): number {
+    return names.reduce((sum, name) => sum + (this.#rates.get(name) ?? assumedRate), 0) * lengthOf(range);
+  }
+
+  /** Returns the pieces to read instead, if this one is too large. */
+  async #readOrDivide(piece: Piece, sink: SeriesSink, signal: AbortSignal): Promise<Piece[]> {
+    const { names, range, matchers } = piece;
+    const samples = this.#samplesOf(piece);
+    const isDivisible = names.length > 1 || lengthOf(range) > rangeMsMin;
+    if (isDivisible && samples > Math.min(this.#protocol.requestSamples, this.#requestSamplesMax))
+      return halvesOf(piece, names.length === 1);
+    try {
+      await this.#protocol.read(
+        [Matcher.oneOf(metricNameLabel, new Set(names)), ...matchers],
+        range,
+        sink,
+        signal,
+      );
+      return [];
+    } catch (error) {
+      if (!(error instanceof SourceError) || error.kind !== 'limit') throw error;
+      if (!isDivisible) {
+        throw new Error(
+          `${error.message}. The request was for ${lengthOf(range) / 1000} s of ${names[0]} at ${shownTime(range.minMs)}; ` +
+            'raise that limit of the source, or import parts of the metric with --match',
+        );
+      }
+      // A range of several days may be too long for the source, however few samples it has.
+      if (lengthOf(range) > dayMs) return halvesOf(piece, true);
+      this.#requestSamplesMax = Math.min(
+        this.#requestSamplesMax,
+        Math.max(requestSamplesMin, 0.75 * samples),
+      );
+      return halvesOf(piece, names.length === 1);
+    }
+  }
+}
+
+const lengthOf = ({ minMs, maxMs }: TimeRange): number => maxMs + 1 - minMs;
+
+function halvesOf(piece: Piece, isByTime: boolean): Piece[] {
+  const { names, range } = piece;
+  if (!isByTime) {
+    const half = names.length >> 1;
+    return [names.slice(0, half), names.slice(half)].map((some) => ({ ...piece, names: some }));
+  }
+  const middleMs = range.minMs + Math.floor(lengthOf(range) / 2);
+  // The older half is read first, which saves sorting the samples.
+  return [
+    { ...piece, range: { ...range, minMs: middleMs } },
+    { ...piece, range: { ...range, maxMs: middleMs - 1 } },
+  ];
+}
+
+class SortingSink implements SeriesSink {
+  /** What the source has sent, by metric name. */
+  readonly samples = new Map<string, number>();
+  readonly #scope: Scope;
+  readonly #sorter: SeriesSorter;
+
+  constructor(scope: Scope, sorter: SeriesSorter) {
+    this.#scope = scope;
+    this.#sorter = sorter;
+  }
+
+  readonly chunks: SeriesSink['chunks'] = (given, chunks) => {
+    // A chunk begins with its number of samples.
+    const count = chunks.reduce((sum, { data }) => sum + (((data[0] ?? 0) & 0x3f) << 8) + (data[1] ?? 0), 0);
+    const labels = this.#admit(given, count);
+    if (labels !== undefined) this.#sorter.addChunks(this.#scope.groupOf(labels), labels, chunks);
+  };
+
+  readonly columns: SeriesSink['columns'] = (series) => {
+    // In a response, a histogram takes as much room as some tens of floats.
+    const labels = this.#admit(series.labels, series.timestamps.length * (series.histograms ? 30 : 1));
+    if (labels !== undefined) this.#sorter.addColumns(this.#scope.groupOf(labels), { ...series, labels });
+  };
+
+  #admit(labels: Labels, samples: number): Labels | undefined {
+    const name = labels.metricName;
+    this.samples.set(name, (this.samples.get(name) ?? 0) + samples);
+    return this.#scope.admit(labels);
+  }
+}

@@ -1,0 +1,106 @@
+/** Reads with instant queries of `{…}[RANGE]`, which return raw samples from any server that has the query API. */
+import { Samples, type TimeRange } from '../../../../formats/prometheus_files/index.ts';
+import { errorText } from '../../../../lib/base/index.ts';
+import {
+  Labels,
+  type Matcher,
+  parseFloatText,
+  type SeriesColumns,
+  setNormalNaN,
+} from '../../../../lib/model/index.ts';
+import { histogramsOfJson, type JsonHistogram } from './json_histograms.ts';
+import {
+  formHeaders,
+  type Protocol,
+  type SeriesSink,
+  secondsOf,
+  selectorOf,
+  wholeResultParameters,
+} from './protocol.ts';
+import { SourceError } from './source_error.ts';
+import { apiData, type SourceServer, wholeBody } from './source_server.ts';
+
+interface JsonSeries {
+  readonly metric: Readonly<Record<string, string>>;
+  readonly values?: readonly (readonly [seconds: number, value: string])[];
+  readonly histograms?: readonly (readonly [seconds: number, value: JsonHistogram])[];
+}
+
+export class InstantQuery implements Protocol {
+  readonly name = 'queries';
+  readonly requestSamples = 500_000;
+  readonly #server: SourceServer;
+  readonly #warnings: Set<string>;
+
+  constructor(server: SourceServer, warnings: Set<string>) {
+    this.#server = server;
+    this.#warnings = warnings;
+    warnings.add(
+      'Queries return no staleness markers, so a series that has ended stays in query results for five more minutes. Remote read keeps them.',
+    );
+  }
+
+  async read(
+    matchers: readonly Matcher[],
+    range: TimeRange,
+    sink: SeriesSink,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const form = new URLSearchParams({
+      // Prometheus 3 leaves out the start of a range. Older servers take whole seconds only, or round the time.
+      query: `${selectorOf(matchers)}[${Math.ceil((range.maxMs - range.minMs + 3) / 1000)}s]`,
+      time: secondsOf(range.maxMs + 1),
+      // Thanos would otherwise be free to return downsampled data.
+      max_source_resolution: '0s',
+      ...wholeResultParameters,
+    });
+    const data = await this.#server.request(
+      { path: '/api/v1/query', headers: formHeaders, body: String(form), isDivisible: true },
+      () => wholeBody(apiData),
+      signal,
+    );
+    const { resultType, result } = (data ?? {}) as { resultType?: string; result?: JsonSeries[] | null };
+    if (resultType !== 'matrix') throw this.#invalid(`the result has the type ${resultType}, not matrix`);
+    for (const series of result ?? []) for (const columns of this.#columnsOf(series)) sink.columns(columns);
+  }
+
+  #columnsOf({ metric, values = [], histograms = [] }: JsonSeries): SeriesColumns[] {
+    try {
+      const labels = Labels.fromRecord(metric);
+      if (histograms.length === 0) return [floatColumns(labels, values)];
+      this.#warnings.add(
+        'Queries return only the populated buckets of a native histogram. Its schema is derived from their bounds, and a gauge histogram becomes a counter.',
+      );
+      const samples = new Samples();
+      for (const [i, histogram] of histogramsOfJson(histograms.map(([, value]) => value)).entries())
+        samples.addHistogram(timeOf(histograms[i]?.[0]), histogram, 0);
+      return [floatColumns(labels, values), samples.columns(labels)];
+    } catch (error) {
+      throw this.#invalid(`${errorText(error)} in ${JSON.stringify(metric)}`);
+    }
+  }
+
+  #invalid(reason: string): SourceError {
+    return new SourceError('fatal', `${this.#server.url}/api/v1/query: ${reason}`);
+  }
+}
+
+function timeOf(seconds: number | undefined): number {
+  if (typeof seconds !== 'number') throw new Error(`the timestamp ${seconds} is not a number`);
+  return Math.round(seconds * 1000);
+}
+
+function floatColumns(labels: Labels, points: NonNullable<JsonSeries['values']>): SeriesColumns {
+  const timestamps = new Float64Array(points.length);
+  const values = new Float64Array(points.length);
+  for (let i = 0; i < points.length; i++) {
+    const point = points[i] as readonly [number, string];
+    timestamps[i] = timeOf(point[0]);
+    // `Number` is faster, but knows neither "+Inf" nor that "" is no number.
+    const value = Number(point[1]) || parseFloatText(point[1]);
+    if (value === undefined) throw new Error(`the value ${point[1]} is not a number`);
+    if (Number.isNaN(value)) setNormalNaN(values, i);
+    else values[i] = value;
+  }
+  return { labels, timestamps, values };
+}

@@ -1,0 +1,175 @@
+/** A running server as the source of an import. */
+import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
+import { formatDuration, metricNameLabel } from '../../../../lib/model/index.ts';
+import { spanAt } from '../../../../storage/transfer/index.ts';
+import { type ProgressSink, shownTime } from '../../progress.ts';
+import { periodsOf } from '../periods.ts';
+import type { Scope } from '../scope.ts';
+import { dayMs, groupCount, type Part, type Source } from '../source.ts';
+import { DownloadedPeriods } from './downloaded_periods.ts';
+import { Downloader } from './downloader.ts';
+import { type ExternalLabels, externalLabelsOf } from './external_labels.ts';
+import { InstantQuery } from './instant_query.ts';
+import { historyWithin, labelValues } from './label_api.ts';
+import type { Protocol } from './protocol.ts';
+import { RemoteRead } from './remote_read.ts';
+import type { SourceServer } from './source_server.ts';
+import { VictoriaExport } from './victoria_export.ts';
+
+export type ProtocolName = 'remote-read' | 'victoriametrics' | 'query';
+
+export interface ServerSourceOptions {
+  readonly protocol: ProtocolName;
+  /** Those to remove from what remote read returns. Default: the ones in the server's configuration. */
+  readonly externalLabels?: ExternalLabels | undefined;
+  /** Ends all requests, also those of the parts. */
+  readonly signal: AbortSignal;
+  readonly temporaryDirectory?: string | undefined;
+}
+
+/** The length of the sample from which the size of the history is estimated. */
+const surveyMs = 300_000;
+const namedMetricsMax = 20;
+
+export async function openServer(
+  server: SourceServer,
+  options: ServerSourceOptions,
+  scope: Scope,
+  progress: ProgressSink,
+): Promise<Source> {
+  const { signal } = options;
+  const { stored, selected, cluster } = scope;
+  const maxMs = Math.floor(selected.maxMs === Infinity ? cluster.nowMs : stored.maxMs);
+  const range = await historyWithin(server, { minMs: Math.ceil(stored.minMs), maxMs }, signal);
+  await warnOfExpired(server, scope, signal);
+  if (range === undefined) return { description: server.url, bytes: 0, parts: [], close() {} };
+  const protocol = await protocolOf(server, options, range, scope);
+  const periods = new DownloadedPeriods(
+    new Downloader(server, protocol, scope),
+    signal,
+    options.temporaryDirectory,
+  );
+  const rates = await survey(periods, range, progress).finally(() => periods.close());
+  for (const timeMs of [range.minMs, range.maxMs]) scope.admitTime(timeMs);
+  const plan = planPeriods(range, rates, scope);
+  const parts = plan.map(
+    ({ range: own, ...period }, i): Part => ({
+      ...period,
+      key: [protocol.name, own.minMs, own.maxMs].join(),
+      fetch: (onProgress) =>
+        periods.fetch(own, plan[i + 1]?.range, (share) =>
+          onProgress(`downloaded ${Math.floor(100 * share)}% of ${period.name}`),
+        ),
+      read: (group) => periods.read(own, group),
+    }),
+  );
+  return { description: `${server.url}, by ${protocol.name}`, bytes: 0, parts, close: () => periods.close() };
+}
+
+async function protocolOf(
+  server: SourceServer,
+  { protocol, externalLabels, signal }: ServerSourceOptions,
+  range: TimeRange,
+  { findings }: Scope,
+): Promise<Protocol> {
+  if (protocol === 'query') return new InstantQuery(server, findings.warnings);
+  if (protocol === 'victoriametrics') {
+    const names = await labelValues(server, metricNameLabel, range, signal, '{vmrange!=""}');
+    const more = names.length > namedMetricsMax ? ` and ${names.length - namedMetricsMax} more` : '';
+    if (names.length > 0) {
+      findings.warnings.add(
+        `These histograms have vmrange labels instead of le, so histogram_quantile() does not work on them: ${names.slice(0, namedMetricsMax).join(', ')}${more}.`,
+      );
+    }
+    return new VictoriaExport(server, findings.warnings);
+  }
+  const external = externalLabels ?? (await externalLabelsOf(server, signal));
+  const pairs = Object.entries(external ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+  if (pairs.length > 0) findings.notes.add(`Removing the server's external labels: ${pairs.join(', ')}.`);
+  if (external === undefined) {
+    findings.warnings.add(
+      'The server does not show its configuration. If it is a Prometheus, its external labels are imported too; remove one with --label=NAME=.',
+    );
+  }
+  return new RemoteRead(server, external ?? {}, range);
+}
+
+async function warnOfExpired(server: SourceServer, scope: Scope, signal: AbortSignal): Promise<void> {
+  const { selected, stored, cluster, findings } = scope;
+  const before = {
+    minMs: Math.max(0, Math.ceil(selected.minMs)),
+    maxMs: Math.floor(Math.min(stored.minMs - 1, selected.maxMs)),
+  };
+  const expired = await historyWithin(server, before, signal);
+  if (expired === undefined) return;
+  const days = Math.ceil((cluster.nowMs - expired.minMs) / dayMs) + 1;
+  findings.warnings.add(
+    `Skipping the samples from about ${shownTime(expired.minMs)} to ${shownTime(expired.maxMs)}: they are older than the cluster's retention of ` +
+      `${formatDuration(cluster.retentionMs)}. To keep them, set --storage.tsdb.retention.time=${days}d or more on every node and import again.`,
+  );
+}
+
+/**
+ * The samples per millisecond of each group, from the newest five minutes that have any. This also shows the downloader
+ * which metrics are large, before it asks for a whole period of them. A short range needs neither.
+ */
+async function survey(
+  periods: DownloadedPeriods,
+  range: TimeRange,
+  progress: ProgressSink,
+): Promise<Float64Array> {
+  const rates = new Float64Array(groupCount);
+  if (range.maxMs - range.minMs <= 2 * surveyMs) return rates;
+  progress.begin('Reading a sample', 1);
+  for (
+    let ageMs = 0;
+    range.maxMs - ageMs >= range.minMs;
+    ageMs += Math.max(surveyMs, Math.floor(ageMs / 2))
+  ) {
+    const maxMs = range.maxMs - ageMs;
+    const sample = { minMs: Math.max(range.minMs, maxMs - surveyMs + 1), maxMs };
+    await periods.fetch(sample, undefined, (share) => progress.update(share));
+    for (let group = 0; group < groupCount; group++) {
+      for (const { timestamps } of periods.read(sample, group))
+        rates[group] = (rates[group] as number) + timestamps.length / surveyMs;
+    }
+    if (rates.some((rate) => rate > 0)) break;
+  }
+  return rates;
+}
+
+/** Newest first. Days that have not ended yet are divided as the cluster's blocks are, into two hours. */
+function planPeriods(
+  range: TimeRange,
+  rates: Float64Array,
+  { cluster }: Scope,
+): (Pick<Part, 'name' | 'span' | 'samples'> & { range: TimeRange })[] {
+  const within = (startMs: number, lengthMs: number): TimeRange => ({
+    minMs: Math.max(range.minMs, startMs),
+    maxMs: Math.min(range.maxMs, startMs + lengthMs - 1),
+  });
+  const firstDay = Math.floor(range.minMs / dayMs);
+  const days = Array.from({ length: Math.floor(range.maxMs / dayMs) + 1 - firstDay }, (_, i) => ({
+    number: firstDay + i,
+    // No day may count as empty. Without an estimate, days count as too large to be joined.
+    samples: rates.some((rate) => rate > 0) ? rates.map((rate) => rate * dayMs) : rates.map(() => Infinity),
+  }));
+  const rate = rates.reduce((sum, one) => sum + one);
+  const periods = periodsOf(days, cluster).flatMap(({ name, span }) => {
+    const { lengthMs } = spanAt(span.startMs, cluster.nowMs);
+    if (lengthMs >= dayMs) return { name, span };
+    return Array.from({ length: span.lengthMs / lengthMs }, (_, i) => {
+      const startMs = span.startMs + span.lengthMs - (i + 1) * lengthMs;
+      return {
+        name: `${name} from ${new Date(startMs).toISOString().slice(11, 16)}`,
+        span: { startMs, lengthMs },
+      };
+    });
+  });
+  return periods.flatMap(({ name, span }) => {
+    const own = within(span.startMs, span.lengthMs);
+    return own.minMs > own.maxMs
+      ? []
+      : { name, span, range: own, samples: rate * (own.maxMs + 1 - own.minMs) };
+  });
+}

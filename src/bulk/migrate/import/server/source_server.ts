@@ -1,0 +1,275 @@
+/** Sends requests to the server that history is read from, and repeats those that fail for a passing reason. */
+import { type Backoff, backoffMs, type Clock, delay } from '../../../../lib/base/index.ts';
+import {
+  type AwsSigner,
+  BodyBeginning,
+  createAwsSigner,
+  type HttpConnections,
+  openDispatcher,
+  type Reply,
+  requestErrorText,
+  retryAfterMs,
+  send,
+  shownUrl,
+} from '../../../../lib/http/index.ts';
+import type { ServerSettings } from './settings.ts';
+import { incompleteResponse, SourceError, statusError } from './source_error.ts';
+
+export interface SourceServerOptions {
+  readonly clock: Clock;
+  /** Torchring's, for the User-Agent header. */
+  readonly version: string;
+  /** How long one request is repeated. Default: three minutes. */
+  readonly retryForMs?: number | undefined;
+  /** How many requests for samples may run at once. Default: 2. */
+  readonly requestsMax?: number | undefined;
+  /** Called with the reason for retries, at most every ten seconds. */
+  readonly onRetry?: ((reason: string) => void) | undefined;
+}
+
+export interface SourceRequest {
+  /** Below the server's URL, with a leading slash. */
+  readonly path: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** A request with a body is a POST. */
+  readonly body?: string | Uint8Array;
+  /** The caller can ask for less, so a request that hits a limit or times out is not repeated. */
+  readonly isDivisible?: boolean;
+}
+
+/** Consumes the body of a successful response. What it throws fails the attempt. */
+export interface BodyReader<T> {
+  take(chunk: Uint8Array): void;
+  end(): T;
+}
+
+const poolLimits = { perOriginMax: 16, idleMs: 30_000, connectTimeoutMs: 10_000 };
+const backoff: Backoff = { firstMs: 200, maxMs: 15_000 };
+const reportEveryMs = 10_000;
+/** Longer than the default query timeout of Prometheus, Mimir and Thanos, which is two minutes. */
+const silenceMsMax = 150_000;
+const errorBytesMax = 16 * 1024;
+/** Of a response that must be in memory at once. */
+export const wholeBodyBytesMax: number = 128 << 20;
+
+export class SourceServer {
+  /** Without a password. */
+  readonly url: string;
+  readonly requestsMax: number;
+  readonly #base: string;
+  readonly #settings: ServerSettings;
+  readonly #options: SourceServerOptions;
+  #pool: Promise<HttpConnections> | undefined;
+  #signer: AwsSigner | undefined;
+  #hasResponded = false;
+  /** After a 429 or `Retry-After`, no request starts before this time. */
+  #pausedUntilMs = Number.NEGATIVE_INFINITY;
+  #reportedMs = Number.NEGATIVE_INFINITY;
+
+  /** `url` is what precedes `/api/v1/`, or one of the endpoints that samples are read from. */
+  constructor(url: string, settings: ServerSettings, options: SourceServerOptions) {
+    const base = url.replace(/(\/api\/v1\/(read|export|query))?\/*$/, '');
+    this.#base = /^[^/]+:\d+(\/|$)/.test(base) ? `http://${base}` : base;
+    this.url = shownUrl(this.#base);
+    if (!/^https?:\/\/[^?#]+$/i.test(this.#base) || !URL.canParse(this.#base))
+      throw new Error(`${this.url} is not an http:// or https:// URL without a query`);
+    this.requestsMax = options.requestsMax ?? 2;
+    this.#settings = settings;
+    this.#options = options;
+  }
+
+  /** The `data` of a GET request to the Prometheus API. A response with warnings counts as a failure. */
+  data(path: string, parameters: Readonly<Record<string, string>>, signal: AbortSignal): Promise<unknown> {
+    const query = String(new URLSearchParams(parameters));
+    return this.request({ path: query === '' ? path : `${path}?${query}` }, () => wholeBody(apiData), signal);
+  }
+
+  text(path: string, signal: AbortSignal): Promise<string> {
+    return this.request({ path }, () => wholeBody(String), signal);
+  }
+
+  /** Calls `read` for each attempt that gets a successful status. Rejects with SourceError, the reader's own error or the signal's reason. */
+  async request<T>(
+    request: SourceRequest,
+    read: (reply: Reply) => BodyReader<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    const { clock, retryForMs = 180_000 } = this.#options;
+    let untilMs: number | undefined;
+    for (let failures = 1; ; failures++) {
+      const pauseMs = this.#pausedUntilMs - clock.monotonicMs();
+      if (pauseMs > 0) await delay(clock, pauseMs, signal);
+      try {
+        return await this.#attempt(request, read, signal);
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof SourceError)) throw error;
+        const reason = `${this.url}${request.path.replace(/\?.*/, '')}: ${error.message}`;
+        const isTransient =
+          error.kind === 'transient' ||
+          (error.kind === 'limit' && !request.isDivisible && (error.status ?? 500) >= 500);
+        // An address that has never worked is more likely wrong than restarting.
+        if (!isTransient || !this.#hasResponded) throw new SourceError(error.kind, reason, error.status);
+        untilMs ??= clock.monotonicMs() + retryForMs;
+        if (Math.max(clock.monotonicMs(), this.#pausedUntilMs) >= untilMs) {
+          const tried = failures > 1 ? ` (tried ${failures} times)` : '';
+          throw new SourceError(error.kind, `${reason}${tried}`, error.status);
+        }
+        if (failures > 1) this.#report(reason);
+      }
+      await delay(clock, backoffMs(backoff, failures), signal);
+    }
+  }
+
+  close(): void {
+    this.#pool?.then((pool) => pool.destroy()).catch(() => undefined);
+  }
+
+  #report(reason: string): void {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#reportedMs < reportEveryMs) return;
+    this.#reportedMs = nowMs;
+    this.#options.onRetry?.(reason);
+  }
+
+  async #attempt<T>(
+    request: SourceRequest,
+    read: (reply: Reply) => BodyReader<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
+    const { clock } = this.#options;
+    const abort = new AbortController();
+    const silence = new Silence(clock, abort);
+    const errorBody = new BodyBeginning(errorBytesMax);
+    let reader: BodyReader<T> | undefined;
+    const take = (chunk: Uint8Array, reply: Reply): boolean => {
+      silence.end();
+      if (!isSuccess(reply)) return errorBody.take(chunk);
+      try {
+        reader ??= read(reply);
+        reader.take(chunk);
+      } catch (error) {
+        abort.abort(error);
+      }
+      return true;
+    };
+    let reply: Reply;
+    try {
+      reply = await this.#send(request, take, AbortSignal.any([signal, abort.signal]));
+    } catch (error) {
+      // The connection may be dead without having closed, and HTTP/2 would reuse it.
+      this.#pool?.then((pool) => pool.retire()).catch(() => undefined);
+      abort.signal.throwIfAborted();
+      throw new SourceError('transient', requestErrorText(error));
+    } finally {
+      silence.cancel();
+    }
+    abort.signal.throwIfAborted();
+    if (isSuccess(reply)) return (reader ?? read(reply)).end();
+    const error = statusError(reply.status, errorBody.bytes.toString());
+    const pauseMs = retryAfterMs(reply, clock.nowMs()) ?? (reply.status === 429 ? backoff.firstMs : 0);
+    this.#pausedUntilMs = Math.max(this.#pausedUntilMs, clock.monotonicMs() + Math.min(pauseMs, 60_000));
+    throw error;
+  }
+
+  async #send(
+    { path, body, headers: own }: SourceRequest,
+    take: (chunk: Uint8Array, reply: Reply) => boolean,
+    signal: AbortSignal,
+  ): Promise<Reply> {
+    const { httpClientConfig, sigv4, headers: configured } = this.#settings;
+    const { clock, version } = this.#options;
+    // A failure is not kept, so a missing TLS file fails requests only until it appears.
+    this.#pool ??= openDispatcher(httpClientConfig, poolLimits).catch((error: unknown) => {
+      this.#pool = undefined;
+      throw error;
+    });
+    const pool = await this.#pool;
+    if (sigv4 !== undefined) this.#signer ??= await createAwsSigner(sigv4, sigv4.serviceName || 'aps', clock);
+    const named = Object.entries(configured).map(([name, value]) => [name.toLowerCase(), value]);
+    const request = {
+      url: `${this.#base}${path}`,
+      headers: { ...Object.fromEntries(named), 'user-agent': `Torchring/${version}`, ...own },
+      ...(body === undefined
+        ? ({ method: 'GET' } as const)
+        : ({ method: 'POST', body, needsBody: true } as const)),
+    };
+    const headers = (await this.#signer?.sign(request, signal)) ?? request.headers;
+    const receive = (reply: Reply) => {
+      this.#hasResponded = true;
+      return (chunk: Uint8Array) => take(chunk, reply);
+    };
+    return send({ ...request, headers, signal, receive }, httpClientConfig, pool);
+  }
+}
+
+const isSuccess = ({ status }: Reply): boolean => status >= 200 && status < 300;
+
+/** Aborts a request on which nothing arrives. A response may take any time while its bytes keep coming. */
+class Silence {
+  readonly #clock: Clock;
+  readonly #abort: AbortController;
+  #sinceMs: number;
+  #timer: { cancel(): void };
+
+  constructor(clock: Clock, abort: AbortController) {
+    this.#clock = clock;
+    this.#abort = abort;
+    this.#sinceMs = clock.monotonicMs();
+    this.#timer = clock.after(silenceMsMax, this.#check);
+  }
+
+  end(): void {
+    this.#sinceMs = this.#clock.monotonicMs();
+  }
+
+  cancel(): void {
+    this.#timer.cancel();
+  }
+
+  readonly #check = (): void => {
+    const leftMs = this.#sinceMs + silenceMsMax - this.#clock.monotonicMs();
+    if (leftMs > 0) this.#timer = this.#clock.after(leftMs, this.#check);
+    else this.#abort.abort(new SourceError('transient', `no data arrived for ${silenceMsMax / 1000} s`));
+  };
+}
+
+/** A reader that passes the complete body to `finish`. */
+export function wholeBody<T>(finish: (body: Buffer) => T): BodyReader<T> {
+  const body = new BodyBeginning(wholeBodyBytesMax);
+  return {
+    take(chunk) {
+      if (!body.take(chunk))
+        throw new SourceError('limit', `the response is larger than ${wholeBodyBytesMax >> 20} MiB`);
+    },
+    end: () => finish(body.bytes),
+  };
+}
+
+interface Envelope {
+  readonly status?: string;
+  readonly data?: unknown;
+  readonly error?: string;
+  readonly warnings?: readonly string[];
+  /** VictoriaMetrics sets it when a storage node did not respond. */
+  readonly isPartial?: boolean;
+}
+
+export function parseEnvelope(body: Buffer): Envelope {
+  try {
+    return (JSON.parse(body.toString()) as Envelope | null) ?? {};
+  } catch {
+    if (body[0] === 0x7b)
+      throw incompleteResponse(`its JSON is invalid, and ends in: ${body.subarray(-200)}`);
+    throw new SourceError('fatal', 'the response is not JSON; check the URL and the credentials');
+  }
+}
+
+export function completeData({ status, data, error, warnings, isPartial }: Envelope): unknown {
+  if (status !== 'success') throw incompleteResponse(error ?? 'it has no status');
+  if (warnings?.length) throw incompleteResponse(`the server warns: ${warnings.join('; ')}`);
+  if (isPartial === true) throw incompleteResponse('the server marks it as partial');
+  return data;
+}
+
+export const apiData = (body: Buffer): unknown => completeData(parseEnvelope(body));
