@@ -55,7 +55,7 @@ function* fromPairs(
     const page = series.page(slot);
     const i = slot & pageMask;
     return (
-      page.live[i] === 1 && wanted.has(page.shard[i] as number) && samples.hasSampleIn(slot, fromMs, toMs)
+      page.ref[i] !== -1 && wanted.has(page.shard[i] as number) && samples.hasSampleIn(slot, fromMs, toMs)
     );
   };
   for (const label of name === undefined ? pairs.names() : [name]) {

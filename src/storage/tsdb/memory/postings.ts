@@ -7,7 +7,7 @@
 import { assert } from '../../../lib/base/index.ts';
 import { grownUints } from './grown.ts';
 
-/** Orders slots: shard × 2^22 + slot. */
+/** Orders slots: shard × `slotsMax` + slot. */
 export type SlotKey = (slot: number) => number;
 
 /** The places `[from, to)` of `slots`. */
@@ -127,8 +127,11 @@ export class SlotList {
   }
 }
 
-/** Slots are smaller than this, so that shard and slot make one exact key. */
-export const slotsMax: number = 2 ** 22;
+/**
+ * Slots are smaller than this, so that shard and slot make one exact key. That many series take about 40 GB, and scraping
+ * them once a minute takes two cores, so a worker runs out of memory or CPU first.
+ */
+export const slotsMax: number = 2 ** 26;
 
 export class Postings {
   readonly #keyOf: SlotKey;

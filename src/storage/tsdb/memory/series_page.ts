@@ -1,5 +1,5 @@
 /**
- * The state of 4,096 series as columns: 244 bytes each, no object per series. Every series has an open tail of a few
+ * The state of 4,096 series as columns: 245 bytes each, no object per series. Every series has an open tail of a few
  * raw samples; older ones are in compressed chunks (sample_chunks.ts).
  */
 
@@ -39,10 +39,8 @@ export class SeriesPage {
   readonly epoch: Uint32Array = new Uint32Array(pageSeries);
   /** The series' other data, as `SeriesExtra` bits. */
   readonly extras: Uint8Array = new Uint8Array(pageSeries);
-  /** 1 while a series has the slot. */
-  readonly live: Uint8Array = new Uint8Array(pageSeries);
-  /** Counts the series that had this slot before. */
-  readonly generation: Uint16Array = new Uint16Array(pageSeries);
+  /** The reference of the series that has the slot; -1 once it has left. */
+  readonly ref: Int32Array = new Int32Array(pageSeries);
   readonly shard: Uint16Array = new Uint16Array(pageSeries);
   readonly hash: Int32Array = new Int32Array(pageSeries);
   readonly labelsAt: Uint32Array = new Uint32Array(pageSeries);

@@ -1,20 +1,15 @@
 /**
  * Which series there are: slots in pages, and a hash table from (shard, label pairs) to slot by open addressing.
- * A slot that a series left waits at the end of a queue for the next one, under a new generation. A reference is
- * generation × 2^22 + slot and fits in 31 bits (a small integer to V8), so that whoever still holds the reference of a
- * series that is gone is told so instead of writing into its successor; only after 512 successors, which
- * the queue and the pace of collection put months apart, would it be taken for valid.
+ * When a series leaves, a later one reuses its slot. Callers therefore hold references, which are numbered by a counter,
+ * so that the reference of a series that is gone finds nothing instead of its successor. A reference fits in 31 bits
+ * (a small integer to V8), and recurs only after at least 2^28 series have been created.
  */
 import { LabelRuns } from './label_runs.ts';
 import { slotsMax } from './postings.ts';
 import { pageBits, pageMask, pageSeries, SeriesPage } from './series_page.ts';
 
-const slotBits = 22;
-const slotMask = slotsMax - 1;
-const generationMask = 0x1ff;
+const refMask = 0x7fffffff;
 const slotCountMin = 1024;
-const tagMask = -1 << (slotBits + 1);
-const slotIn = (entry: number): number => (entry & ~tagMask) - 1;
 
 export class SeriesTable {
   readonly labelRuns: LabelRuns = new LabelRuns();
@@ -22,6 +17,11 @@ export class SeriesTable {
   readonly #seed: number;
   /** Slot + 1 below the upper bits of the hash, which spare most probes a cache miss in another series' page; 0 is free. */
   #slots = new Int32Array(slotCountMin);
+  /** Slot + 1 at the place that the low bits of a reference name; 0 is free. At most seven eighths are in use. */
+  #byRef = new Int32Array(slotCountMin);
+  /** The length of `#byRef` less one, which also covers every slot + 1. */
+  #lowMask = slotCountMin - 1;
+  #nextRef = 0;
   #size = 0;
   #end = 0;
   #vacated = 0;
@@ -38,9 +38,8 @@ export class SeriesTable {
   }
 
   get heldBytes(): number {
-    return (
-      this.#slots.byteLength + this.labelRuns.heldBytes + this.pages.length * pageSeries * pageSeriesBytes
-    );
+    const tables = this.#slots.byteLength + this.#byRef.byteLength;
+    return tables + this.labelRuns.heldBytes + this.pages.length * pageSeries * pageSeriesBytes;
   }
 
   /** What the series of dropped shards have left in the pages, less what new series have taken since. */
@@ -59,20 +58,18 @@ export class SeriesTable {
   }
 
   refOf(slot: number): number {
-    const generation = this.page(slot).generation[slot & pageMask] as number;
-    return ((generation & generationMask) << slotBits) | slot;
+    return this.page(slot).ref[slot & pageMask] as number;
   }
 
   /** The slot, or -1 when the series is gone or the reference was never given out. */
   slotOf(ref: number): number {
-    const slot = ref & slotMask;
-    if (slot >= this.#end || this.refOf(slot) !== ref) return -1;
-    return this.page(slot).live[slot & pageMask] === 0 ? -1 : slot;
+    const slot = (this.#byRef[ref & this.#lowMask] as number) - 1;
+    return slot >= 0 && this.refOf(slot) === ref ? slot : -1;
   }
 
   /** Whether a series has the slot. */
   isLive(slot: number): boolean {
-    return this.page(slot).live[slot & pageMask] === 1;
+    return this.refOf(slot) >= 0;
   }
 
   /** Orders slots by shard; see postings.ts. */
@@ -86,8 +83,8 @@ export class SeriesTable {
     for (let at = hash & mask; ; at = (at + 1) & mask) {
       const entry = this.#slots[at] as number;
       if (entry === 0) return -1;
-      if (((entry ^ hash) & tagMask) !== 0) continue;
-      const slot = slotIn(entry);
+      if (((entry ^ hash) & ~this.#lowMask) !== 0) continue;
+      const slot = this.#slotIn(entry);
       const page = this.page(slot);
       const i = slot & pageMask;
       if (page.hash[i] !== hash || page.shard[i] !== shard || page.labelCount[i] !== count) continue;
@@ -101,7 +98,7 @@ export class SeriesTable {
     if (slot < 0) return -1;
     const page = this.page(slot);
     const i = slot & pageMask;
-    page.live[i] = 1;
+    page.ref[i] = this.#takeRef(slot);
     page.shard[i] = shard;
     page.hash[i] = this.#hash(shard, pairs, count);
     page.labelsAt[i] = this.labelRuns.add(pairs, count);
@@ -126,8 +123,8 @@ export class SeriesTable {
     const page = this.page(slot);
     const i = slot & pageMask;
     this.#unplace(slot);
-    page.live[i] = 0;
-    page.generation[i] = (page.generation[i] as number) + 1;
+    this.#byRef[this.refOf(slot) & this.#lowMask] = 0;
+    page.ref[i] = -1;
     page.id[i] = 0;
     this.#size--;
     if (this.#slots.length > slotCountMin && this.#size * 8 < this.#slots.length)
@@ -153,8 +150,32 @@ export class SeriesTable {
       return slot;
     }
     if (this.#end === slotsMax) return -1;
+    if (this.#end * 8 >= this.#byRef.length * 7) this.#growRefs();
     if (this.#end >>> pageBits === this.pages.length) this.pages.push(new SeriesPage());
     return this.#end++;
+  }
+
+  /** The next reference whose place is free. */
+  #takeRef(slot: number): number {
+    let ref = this.#nextRef;
+    while (this.#byRef[ref & this.#lowMask] !== 0) ref = (ref + 1) & refMask;
+    this.#byRef[ref & this.#lowMask] = slot + 1;
+    this.#nextRef = (ref + 1) & refMask;
+    return ref;
+  }
+
+  /** References that differ in their low bits also differ with one more bit, so none collide. */
+  #growRefs(): void {
+    const addedBit = this.#byRef.length;
+    this.#byRef = new Int32Array(addedBit * 2);
+    this.#lowMask |= addedBit;
+    for (let slot = 0; slot < this.#end; slot++)
+      if (this.isLive(slot)) this.#byRef[this.refOf(slot) & this.#lowMask] = slot + 1;
+    for (let at = 0; at < this.#slots.length; at++) this.#slots[at] = (this.#slots[at] as number) & ~addedBit;
+  }
+
+  #slotIn(entry: number): number {
+    return (entry & this.#lowMask) - 1;
   }
 
   #hash(shard: number, pairs: Uint32Array, count: number): number {
@@ -174,17 +195,17 @@ export class SeriesTable {
     const mask = this.#slots.length - 1;
     let at = this.#homeOf(slot);
     while (this.#slots[at] !== 0) at = (at + 1) & mask;
-    this.#slots[at] = (slot + 1) | ((this.page(slot).hash[slot & pageMask] as number) & tagMask);
+    this.#slots[at] = (slot + 1) | ((this.page(slot).hash[slot & pageMask] as number) & ~this.#lowMask);
   }
 
   /** Takes the slot out and moves later ones of its cluster up, so that no probe meets a gap (Knuth 6.4, R). */
   #unplace(slot: number): void {
     const mask = this.#slots.length - 1;
     let gap = this.#homeOf(slot);
-    while (slotIn(this.#slots[gap] as number) !== slot) gap = (gap + 1) & mask;
+    while (this.#slotIn(this.#slots[gap] as number) !== slot) gap = (gap + 1) & mask;
     for (let at = (gap + 1) & mask; this.#slots[at] !== 0; at = (at + 1) & mask) {
       const other = this.#slots[at] as number;
-      if (((at - this.#homeOf(slotIn(other))) & mask) < ((at - gap) & mask)) continue;
+      if (((at - this.#homeOf(this.#slotIn(other))) & mask) < ((at - gap) & mask)) continue;
       this.#slots[gap] = other;
       gap = at;
     }
@@ -198,4 +219,4 @@ export class SeriesTable {
 }
 
 /** The columns of a page, per series. */
-const pageSeriesBytes = 16 * 12 + 8 + 4 + 4 + 1 + 1 + 1 + 2 + 2 + 4 + 4 + 2 + 4 + 4 + 1 + 4;
+const pageSeriesBytes = 16 * 12 + 8 + 4 + 4 + 1 + 1 + 4 + 2 + 4 + 4 + 2 + 4 + 4 + 1 + 4;
