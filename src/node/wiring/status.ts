@@ -1,6 +1,12 @@
 /** Wires the verdict about the cluster to the API, the metrics and the alert about full disks. */
 import { problemsCall } from '../../actors/index.ts';
-import { ClusterStatus, registerStatusMetrics, watchFullDisks } from '../../services/status/index.ts';
+import {
+  ClusterStatus,
+  prometheusFileSize,
+  prometheusFilesCall,
+  registerStatusMetrics,
+  watchFullDisks,
+} from '../../services/status/index.ts';
 import type { AlertingServices } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -18,6 +24,8 @@ export function wireStatus(
   calls.handleBeforeWorkers(problemsCall, () => cluster.problems.list(), [
     { code: 'worker_unavailable', severity: 'warning', message: silent },
   ]);
+  const prometheusBytes = prometheusFileSize(context.files, clock);
+  calls.handle(prometheusFilesCall, async () => ({ node: cluster.nodeId, bytes: await prometheusBytes() }));
   const status = new ClusterStatus({
     name: flags.clusterName,
     cluster,

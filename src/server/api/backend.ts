@@ -133,6 +133,8 @@ export interface ClusterMemberView {
   readonly configHash: string;
   /** RFC 3339: until when it is not replaced. Absent unless it is under maintenance. */
   readonly maintenanceUntil?: string;
+  /** The size of the files that a Prometheus has left in its data directory, if there are any. */
+  readonly prometheusBytes?: number;
   /** Present while it replays its WAL. Its state is `left` then. */
   readonly isStarting?: true;
   /** Present while it is too slow to get work. */

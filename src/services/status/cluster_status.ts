@@ -9,6 +9,7 @@ import { movesCall } from '../../storage/replication/index.ts';
 import { type StoreLayout, workerOfShard } from '../../storage/shards/index.ts';
 import { clusterView, type KnownCluster, maintenanceUntil } from './cluster_view.ts';
 import { withProgress } from './movements.ts';
+import { prometheusFilesCall } from './prometheus_files.ts';
 import { awaitsPlacement } from './unplaced.ts';
 import { verdictOf } from './verdict.ts';
 
@@ -40,11 +41,16 @@ export class ClusterStatus {
     const state = this.#state();
     const senders = new Set(state.movements.filter(({ waiting }) => !waiting).map(({ from }) => from));
     const live = state.members.filter((member) => member.state === 'alive').map(({ id }) => id);
-    const [moves, view] = await Promise.all([
+    const [moves, files, view] = await Promise.all([
       calls.all(movesCall, undefined, { nodes: [...senders] }),
+      calls.all(prometheusFilesCall, undefined, { nodes: live }),
       this.#judge(state, live),
     ]);
-    return { ...view, movements: withProgress(state.movements, moves.results) };
+    const members = view.members.map((member) => {
+      const prometheusBytes = files.results.find(({ node }) => node === member.id)?.bytes;
+      return prometheusBytes ? { ...member, prometheusBytes } : member;
+    });
+    return { ...view, members, movements: withProgress(state.movements, moves.results) };
   }
 
   /** With this node's problems only. If every scrape asked every node, the cost would be quadratic. */

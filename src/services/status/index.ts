@@ -5,6 +5,7 @@ export { watchFullDisks } from './disk_alert.ts';
 export { findings } from './findings/findings.ts';
 export type { FleetAlert } from './findings/types.ts';
 export { InSyncProbe } from './in_sync.ts';
+export { prometheusFileSize, prometheusFilesCall } from './prometheus_files.ts';
 export { StallWatch } from './stall_watch.ts';
 export { registerStatusMetrics } from './status_metrics.ts';
 export { UsageHistory, usageCall } from './usage_history.ts';

@@ -179,6 +179,7 @@ export interface Member {
   configHash: string;
   maintenanceUntil?: string;
   isDemoted?: true;
+  prometheusBytes?: number;
   isStarting?: true;
 }
 

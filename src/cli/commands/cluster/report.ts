@@ -1,5 +1,6 @@
 /** The output of `torchring cluster status`: problems first, then tables. */
 
+import { shownBytes } from '../../../bulk/migrate/index.ts';
 import { formatDuration } from '../../../lib/model/index.ts';
 import type {
   ClusterMemberView,
@@ -38,8 +39,16 @@ export function statusText(view: ClusterOverview, nowMs: number): string {
     '',
     membersText(view, nowMs),
     '',
+    ...prometheusFileLines(members),
     movementsText(view),
   ].join('\n');
+}
+
+function prometheusFileLines(members: readonly ClusterMemberView[]): string[] {
+  const sizes = members.flatMap(({ id, prometheusBytes }) =>
+    prometheusBytes === undefined ? [] : [`${shownBytes(prometheusBytes)} on ${id}`],
+  );
+  return sizes.length === 0 ? [] : [`Prometheus' files are kept as the way back: ${sizes.join(', ')}.`];
 }
 
 export function problemLines({ severity, scope, nodes, reason, code, remedy }: StatusProblem): string[] {

@@ -40,6 +40,7 @@ export function NodeCard({
     role === 'witness' ? role : 'data node',
     cluster.controlGroup?.voters.includes(id) && 'voter',
     `v${member.version}`,
+    member.prometheusBytes && `keeps ${formatBytes(member.prometheusBytes)} of Prometheus' files`,
   ];
   return (
     <section className="card node-card" aria-label={id} data-down={!isUp(member)}>
