@@ -150,6 +150,21 @@ test('TLS between nodes needs all of its files', async () => {
   assert.equal((await flags(files)).clusterTlsKeyFile, 'x');
 });
 
+test("--kubernetes.pod names the node and the cluster, and Prometheus' flags are then no problem", async () => {
+  const environment = { TORCHRING_KUBERNETES_POD: 'prometheus-main-2' };
+  const parsed = await flags(['--storage.tsdb.wal-compression'], environment);
+  assert.deepEqual(
+    [parsed.nodeId, parsed.clusterName, parsed.kubernetesStatefulSet, parsed.flagTexts['cluster.name']],
+    ['prometheus-main-2', 'prometheus-main', 'prometheus-main', 'prometheus-main'],
+  );
+  assert.deepEqual([parsed.notYetEffective.length, parsed.ignoredInPod.length], [0, 1]);
+  await assert.rejects(
+    flags(['--cluster.expect=2'], environment),
+    /--cluster.expect cannot be used with --kubernetes.pod/,
+  );
+  await assert.rejects(flags(['--kubernetes.pod=web']), /a StatefulSet's pod/);
+});
+
 test('flags that do nothing yet are listed', async () => {
   const quiet = await flags([]);
   assert.deepEqual(quiet.notYetEffective, []);

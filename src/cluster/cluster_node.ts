@@ -16,7 +16,7 @@ import { NodeHealth } from './health/node_health.ts';
 import type { ClusterHooks } from './hooks.ts';
 import { Members } from './members/members.ts';
 import { Membership } from './members/membership.ts';
-import { type ClusterOptions, checkClusterOptions } from './options.ts';
+import { type ClusterOptions, checkClusterOptions, seedsOf } from './options.ts';
 import type { AllParts } from './parts.ts';
 import { quorumOf } from './raft/progress.ts';
 import { Shards } from './shards/shards.ts';
@@ -116,7 +116,7 @@ export class ClusterNode implements AllParts {
       onDiskSettled: () => this.#stateChanged(),
     });
     this.#deps.log.info(
-      { address: meta.advertiseAddress, join: this.#options.join },
+      { address: meta.advertiseAddress, join: seedsOf(this.#options)?.() ?? [] },
       'Listening for cluster traffic',
     );
     this.#membership.start();
@@ -162,7 +162,7 @@ export class ClusterNode implements AllParts {
   #newMembership(): Membership {
     const { meta, pool, admission, metrics } = this.#resources;
     const gossip = { ...defaultGossipOptions, ...this.#options.gossip };
-    return new Membership(meta, this.#options.join, gossip, {
+    return new Membership(meta, seedsOf(this.#options), gossip, {
       ...this.#deps,
       pool,
       admission,

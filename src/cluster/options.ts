@@ -7,6 +7,9 @@ import type { NodeRole } from './gossip/types.ts';
 import { isNodeId } from './members/node_id.ts';
 import type { RaftOptions } from './raft/options.ts';
 
+/** The current seeds as host:port. Undefined for a node without seeds. */
+export type Seeds = (() => readonly string[]) | undefined;
+
 export interface ClusterOptions {
   readonly nodeId: string;
   readonly clusterName: string;
@@ -26,6 +29,8 @@ export interface ClusterOptions {
   readonly configHash: string;
   /** host:port of seeds; a name may stand for several addresses. */
   readonly join: readonly string[];
+  /** Replaces `join` where the seeds change. It counts as having seeds even while it finds none. */
+  readonly findSeeds?: Seeds;
   /** How many nodes bootstrap the Raft group. With seeds, 0 or 1 means to wait for an existing group. */
   readonly expect: number;
   /** Shards of a new cluster; an existing one keeps its number. */
@@ -54,6 +59,9 @@ export interface ClusterOptions {
   readonly raft?: Partial<RaftOptions> | undefined;
 }
 
+export const seedsOf = ({ join, findSeeds }: ClusterOptions): Seeds =>
+  findSeeds ?? (join.length > 0 ? () => join : undefined);
+
 const shardsMax = 65_536;
 const expectMax = 1_000;
 const replicasMax = 1_000;
@@ -79,7 +87,7 @@ export function checkClusterOptions(options: ClusterOptions, log: Logger): void 
   if (!Number.isInteger(copies) || copies < 1 || copies > replicasMax) {
     throw new ClusterOptionError(`cluster copies ${copies}: an integer from 1 to ${replicasMax}`);
   }
-  if (expect > 1 && join.length === 0) {
+  if (expect > 1 && seedsOf(options) === undefined) {
     log.warn({ expect }, 'No --cluster.join address is set; waiting for other nodes to join this one');
   }
 }

@@ -14,7 +14,7 @@ import { PeerAdmission } from './members/peer_admission.ts';
 import { listenForCluster } from './members/seed_calls.ts';
 import { StartAnnouncer } from './members/start_announcer.ts';
 import { type ClusterMetrics, type ClusterReadings, clusterMetrics } from './metrics.ts';
-import type { ClusterOptions } from './options.ts';
+import { type ClusterOptions, seedsOf } from './options.ts';
 import type { AllParts } from './parts.ts';
 import { defaultRaftOptions } from './raft/options.ts';
 import { UnlistedData } from './shards/unlisted_data.ts';
@@ -66,7 +66,7 @@ export class Startup {
     this.#deps = deps;
     this.#problems = Problems.of(deps.registry);
     this.#metrics = clusterMetrics(deps.registry, this.#readings());
-    this.#announcer = new StartAnnouncer(deps.clock, options.join);
+    this.#announcer = new StartAnnouncer(deps.clock, seedsOf(options));
     this.#admission = new PeerAdmission({
       ...deps,
       problems: this.#problems,
@@ -141,14 +141,15 @@ export class Startup {
 
   #openGroup(storage: ClusterStorage, pool: Calls, unlisted: UnlistedData): Promise<RaftGroup> {
     const { clock, random, log } = this.#deps;
-    const { nodeId, expect, join, shards, copies, replaceAfterMs } = this.#options;
+    const { nodeId, expect, shards, copies, replaceAfterMs } = this.#options;
     const outbox = new PeerOutbox(pool, (id) => this.#parts?.peers.addressOf(id), {
       metrics: this.#metrics,
       log,
       unlisted,
     });
     const raft = { ...defaultRaftOptions, ...this.#options.raft };
-    const settings = { nodeId, expect, hasSeeds: join.length > 0, shards, copies, replaceAfterMs, raft };
+    const hasSeeds = seedsOf(this.#options) !== undefined;
+    const settings = { nodeId, expect, hasSeeds, shards, copies, replaceAfterMs, raft };
     return RaftGroup.open(settings, {
       clock,
       random,

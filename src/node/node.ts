@@ -21,7 +21,7 @@ import type { ThreadGroup } from '../lib/runtime/index.ts';
 import { DashboardCatalog, WebSettings } from '../server/web/index.ts';
 import { systemMachine } from '../services/capacity/index.ts';
 import { systemUse } from '../services/health/index.ts';
-import { nodeZone, type StatefulSetFollower } from '../services/kubernetes/index.ts';
+import { nodeZone, PodPeers, type StatefulSetFollower } from '../services/kubernetes/index.ts';
 import { TargetSpreader } from '../services/limits/index.ts';
 import {
   type CertificateWatch,
@@ -42,6 +42,7 @@ import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 import type { OperatorResources } from './config/operator_resources.ts';
 import { privateSummary } from './config/private_config.ts';
+import { withoutReplicaLabel } from './config/replica_label.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
@@ -92,6 +93,7 @@ export class TorchringNode {
   #agreement: ConfigAgreement | undefined;
   #usage: UsageHistory | undefined;
   #operator: OperatorResources | undefined;
+  #peers: PodPeers | undefined;
   #statefulSet: StatefulSetFollower | undefined;
   #stalls: StallWatch | undefined;
   #spreader: TargetSpreader | undefined;
@@ -165,7 +167,8 @@ export class TorchringNode {
       access: flags.webAccessFile,
       isAgent: flags.isAgent,
     };
-    const source = new ConfigSource(paths, diskFiles, flags.enableFeatures, process.env);
+    const files = withoutReplicaLabel(diskFiles, flags.configFile, flags.kubernetesPod);
+    const source = new ConfigSource(paths, files, flags.enableFeatures, process.env);
     const config = await source.load();
     // Checked before the engine is recorded in the data directory. The default engine is always available.
     if (flags.storageEngine !== 'level') {
@@ -213,7 +216,10 @@ export class TorchringNode {
     await this.#useCounts.load();
     await this.#http.start();
     if (flags.operatorEnable) await this.#startOperator();
+    if (flags.kubernetesPod !== '') this.#peers = new PodPeers(this.#context);
+    await this.#peers?.start();
     const options = clusterOptions(this.#context, {
+      peers: this.#peers,
       zone: await nodeZone(flags, this.#context.discoveryDeps),
       httpAddress: this.#http.address,
       hasStores: this.#stores.existedAtStart,
@@ -272,7 +278,7 @@ export class TorchringNode {
 
   async #followStatefulSet(cluster: ClusterNode): Promise<void> {
     const { StatefulSetFollower } = await import('../services/kubernetes/index.ts');
-    this.#statefulSet = new StatefulSetFollower(this.#context, cluster, () => this.#onQuit());
+    this.#statefulSet = new StatefulSetFollower(this.#context, cluster, () => this.#onQuit(), this.#peers);
     await this.#statefulSet.start();
   }
 
@@ -336,6 +342,7 @@ export class TorchringNode {
     this.#notifications.add(notificationTexts.stopping);
     this.#reloader.stop();
     this.#statefulSet?.stop();
+    this.#peers?.stop();
     this.#stalls?.stop();
     this.#certificates.stop();
     this.#spreader?.stop();

@@ -23,6 +23,7 @@ import type {
 } from '../gossip/types.ts';
 import { isLiving } from '../gossip/types.ts';
 import type { ClusterMetrics } from '../metrics.ts';
+import type { Seeds } from '../options.ts';
 import { packetFromWire, packetToWire } from '../wire/gossip_codec.ts';
 import type { PeerAdmission } from './peer_admission.ts';
 import { SeedCalls } from './seed_calls.ts';
@@ -50,7 +51,7 @@ export interface MembershipDeps {
 
 export class Membership {
   readonly #deps: MembershipDeps;
-  readonly #seeds: readonly string[];
+  readonly #seeds: Seeds;
   readonly #selfId: string;
   readonly #node: GossipNode;
   /** The calls in flight, and their number by address. */
@@ -68,7 +69,7 @@ export class Membership {
   /** When `#timer` fires. */
   #timerMs = Number.POSITIVE_INFINITY;
 
-  constructor(meta: MemberMeta, seeds: readonly string[], options: GossipOptions, deps: MembershipDeps) {
+  constructor(meta: MemberMeta, seeds: Seeds, options: GossipOptions, deps: MembershipDeps) {
     this.#deps = deps;
     this.#seeds = seeds;
     this.#selfId = meta.id;
@@ -79,7 +80,7 @@ export class Membership {
       this.#step({ kind: 'seeds', addresses: [address] });
     };
     this.#seedCalls = meta.expect <= 1 ? new SeedCalls(deps.clock, callSeed) : undefined;
-    const settings = { ...options, hasSeeds: seeds.length > 0 };
+    const settings = { ...options, hasSeeds: seeds !== undefined };
     this.#node = new GossipNode(meta, settings, deps.clock.monotonicMs(), deps.random);
   }
 
@@ -284,10 +285,10 @@ export class Membership {
   }
 
   async #resolve(): Promise<void> {
-    if (this.#resolving || this.#seeds.length === 0) return;
+    if (this.#resolving || this.#seeds === undefined) return;
     this.#resolving = true;
     try {
-      const found = await Promise.all(this.#seeds.map(resolveAddresses));
+      const found = await Promise.all(this.#seeds().map(resolveAddresses));
       if (this.#stopped) return;
       const addresses = [...new Set(found.flat())];
       if (this.#seedCalls !== undefined) this.#seedCalls.addresses = addresses;

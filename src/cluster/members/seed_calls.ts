@@ -4,7 +4,7 @@
  * the others call unreachable seeds at a shorter interval.
  */
 import { type Clock, delay, type Logger, type Timer } from '../../lib/base/index.ts';
-import type { ClusterOptions } from '../options.ts';
+import { type ClusterOptions, seedsOf } from '../options.ts';
 
 const callEveryMs = 200;
 /** Counted from when the node listens, so most of it passes while its workers start. */
@@ -15,12 +15,12 @@ const founderListensMs = 4 * callEveryMs;
  * cluster.
  */
 export function listenForCluster(
-  { join, expect }: ClusterOptions,
+  options: ClusterOptions,
   { groupId }: { readonly groupId: string | undefined },
   admission: { readonly caller: string | undefined },
   { clock, log }: { readonly clock: Clock; readonly log: Logger },
 ): () => Promise<boolean> {
-  if (groupId !== undefined || join.length > 0 || expect > 1) return async () => false;
+  if (groupId !== undefined || seedsOf(options) !== undefined || options.expect > 1) return async () => false;
   const listened = delay(clock, founderListensMs);
   return async () => {
     await listened;

@@ -7,6 +7,7 @@ import { type Clock, repeat } from '../../lib/base/index.ts';
 import { type Calls, resolveAddresses } from '../../lib/rpc/index.ts';
 import { seedAddressesMax } from '../gossip/options.ts';
 import type { GossipPacket, MemberMeta } from '../gossip/types.ts';
+import type { Seeds } from '../options.ts';
 import { packetToWire } from '../wire/gossip_codec.ts';
 
 const intervalMs = 5_000;
@@ -18,9 +19,9 @@ export class StartAnnouncer {
    */
   packet: GossipPacket | undefined;
   readonly #clock: Clock;
-  readonly #seeds: readonly string[];
+  readonly #seeds: Seeds;
 
-  constructor(clock: Clock, seeds: readonly string[]) {
+  constructor(clock: Clock, seeds: Seeds) {
     this.#clock = clock;
     this.#seeds = seeds;
   }
@@ -35,7 +36,7 @@ export class StartAnnouncer {
       const incarnation = this.#clock.nowMs() - 1;
       const updates = [{ meta, state: 'left', incarnation, by: meta.id, ageMs: 0 } as const];
       this.packet = { from: meta.id, fromAddress: meta.advertiseAddress, body: { kind: 'updates' }, updates };
-      await Promise.allSettled(this.#seeds.map((seed) => this.#send(seed, pool)));
+      await Promise.allSettled((this.#seeds?.() ?? []).map((seed) => this.#send(seed, pool)));
     };
     void announce();
     const timer = repeat(this.#clock, intervalMs, () => void announce());

@@ -108,6 +108,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   clusterTlsServerName: 'node',
   kubernetesKubeconfig: 'node',
   kubernetesNodeName: 'node',
+  kubernetesPod: 'node',
   kubernetesStatefulSet: 'node',
   operatorEnable: 'cluster',
   operatorSelector: 'cluster',

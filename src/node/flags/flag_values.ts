@@ -9,6 +9,7 @@ import type { FlagSpec } from './flag_spec.ts';
 import { environmentName, flagTable, flagText } from './flag_table.ts';
 import type { NodeFlags, ParsedNodeFlags } from './flags.ts';
 import { ignoredFlags } from './ignored_flags.ts';
+import { podOverrides } from './kubernetes_flags.ts';
 
 /** Texts by flag name: several where a flag was given several times; `true`/`false` for switches. */
 export type GivenFlags = ReadonlyMap<string, readonly string[]>;
@@ -50,12 +51,15 @@ export function resolveNodeFlags(
   }
   const [firstMissing] = missing;
   if (firstMissing !== undefined) throw new FlagError(firstMissing);
-  for (const name of Object.keys(ignoredFlags)) {
-    if (given.has(name))
-      notYetEffective.push(`--${name}: accepted for compatibility with Prometheus, but has no effect`);
-  }
   // Every key of the table was visited, and each spec's parse gives its key's type.
-  const flags = values as unknown as NodeFlags;
+  const flags = withPod(values as unknown as NodeFlags, givenNames, flagTexts);
+  const isInPod = flags.kubernetesPod !== '';
+  hasClusterFlags ||= isInPod;
+  const ignoredInPod: string[] = [];
+  for (const name of Object.keys(ignoredFlags).filter((each) => given.has(each)))
+    (isInPod ? ignoredInPod : notYetEffective).push(
+      `--${name}: accepted for compatibility with Prometheus, but has no effect`,
+    );
   checkTlsFiles(flags);
   if (flags.clusterTlsServerName !== '' && flags.clusterTlsCertFile === '')
     throw new FlagError('--cluster.tls-server-name requires --cluster.tls-cert-file');
@@ -70,7 +74,22 @@ export function resolveNodeFlags(
       `--agent has no effect, because ${effective.storagePath} holds a server's data; set --storage.agent.path to an empty directory`,
     );
   }
-  return { ...effective, givenNames, flagTexts, hasClusterFlags, notYetEffective };
+  return { ...effective, givenNames, flagTexts, hasClusterFlags, notYetEffective, ignoredInPod };
+}
+
+/** Also updates `flagTexts`. */
+function withPod(flags: NodeFlags, given: ReadonlySet<string>, flagTexts: Record<string, string>): NodeFlags {
+  if (flags.kubernetesPod === '') return flags;
+  const overrides = podOverrides(flags.kubernetesPod);
+  for (const key of Object.keys(overrides) as (keyof typeof overrides)[]) {
+    const { name } = flagTable[key];
+    if (given.has(name))
+      throw new FlagError(
+        `--${name} cannot be used with --kubernetes.pod, which takes it from the StatefulSet`,
+      );
+    flagTexts[name] = flagText(key, overrides[key]);
+  }
+  return { ...flags, ...overrides };
 }
 
 /** A flag of the other mode would keep samples for another time than the operator believes. */

@@ -34,8 +34,10 @@ export interface ParsedNodeFlags extends NodeFlags {
   readonly flagTexts: Readonly<Record<string, string>>;
   /** The names of the flags that were set, on the command line or in the environment. */
   readonly givenNames: ReadonlySet<string>;
-  /** Whether any `--cluster.*` flag was set, on the command line or in the environment. */
+  /** Whether `--kubernetes.pod` or any `--cluster.*` flag was set, on the command line or in the environment. */
   readonly hasClusterFlags: boolean;
   /** Flags in use that do nothing yet, each with a line that says so. */
   readonly notYetEffective: readonly string[];
+  /** The same for Prometheus' flags in a pod. The operator sets them and the user cannot remove them, so they are only logged. */
+  readonly ignoredInPod: readonly string[];
 }

@@ -3,7 +3,9 @@ import {
   extraOperatorKinds,
   type KubernetesFlags,
   parseLimit,
+  parsePodName,
 } from '../../services/kubernetes/index.ts';
+import type { ClusterFlags } from './cluster_flags.ts';
 import { identity, oneOf, parseSwitch } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
@@ -26,6 +28,11 @@ function labelName(text: string): string {
   throw new Error('not a valid label name');
 }
 
+function podName(text: string): string {
+  if (text === '' || parsePodName(text) !== undefined) return text;
+  throw new Error("expected the name of a StatefulSet's pod, such as prometheus-main-0");
+}
+
 const limits = (text: string): string[] => text.split(',').filter(parseLimit);
 
 export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
@@ -45,6 +52,14 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
     value: 'name',
     initial: '',
     parse: identity,
+  },
+  kubernetesPod: {
+    name: 'kubernetes.pod',
+    group: 'Kubernetes',
+    help: 'Name of this pod. The pods of its StatefulSet that have this flag form one cluster, and need no --cluster.join.',
+    value: 'name',
+    initial: '',
+    parse: podName,
   },
   kubernetesStatefulSet: {
     name: 'kubernetes.statefulset',
@@ -147,6 +162,23 @@ export const kubernetesFlags: FlagsOf<KubernetesFlags> = {
     parse: identity,
   },
 };
+
+/** The flags that `--kubernetes.pod` replaces. Two StatefulSets get two cluster names, so their nodes never join each other. */
+export function podOverrides(
+  pod: string,
+): Pick<
+  KubernetesFlags & ClusterFlags,
+  'nodeId' | 'clusterName' | 'kubernetesStatefulSet' | 'clusterJoin' | 'clusterExpect'
+> {
+  const statefulSet = parsePodName(pod)?.statefulSet ?? '';
+  return {
+    nodeId: pod,
+    clusterName: statefulSet,
+    kubernetesStatefulSet: statefulSet,
+    clusterJoin: [],
+    clusterExpect: 1,
+  };
+}
 
 export function ineffectiveOperatorFlags(flags: KubernetesFlags): string[] {
   if (flags.operatorEnable) return [];

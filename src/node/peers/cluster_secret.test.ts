@@ -13,5 +13,7 @@ test('a secret is a line of a file, and an empty one is none', (context) => {
   assert.equal(readSecret(file), 'sesame');
   writeFileSync(file, '\n');
   assert.throws(() => readSecret(file), /secret is empty/);
-  assert.equal(readSecret(''), '');
+  assert.equal(readSecret('', {}), '');
+  assert.equal(readSecret('', { TORCHRING_CLUSTER_SECRET: 'open\n' }), 'open');
+  assert.throws(() => readSecret('', { TORCHRING_CLUSTER_SECRET: '' }), /TORCHRING_CLUSTER_SECRET is empty/);
 });

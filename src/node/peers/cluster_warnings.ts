@@ -3,6 +3,7 @@
 import { type ClusterParts, type Members, memberHasVersion } from '../../cluster/index.ts';
 import { type Logger, type Problem, problemKinds } from '../../lib/base/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
+import { secretVariable } from './cluster_secret.ts';
 
 const unauthenticated: Problem = {
   code: 'cluster_unauthenticated',
@@ -18,7 +19,8 @@ interface Deps {
 
 export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
   cluster.problems.watch(() => [...pendingUpgrade(cluster.members), ...heldVersion(cluster.members)]);
-  if (flags.clusterSecretFile !== '' || flags.clusterTlsCertFile !== '') return;
+  if (flags.clusterSecretFile !== '' || secretVariable in process.env || flags.clusterTlsCertFile !== '')
+    return;
   const expectsPeers = flags.clusterJoin.length > 0 || flags.clusterExpect > 1;
   let isReported = false;
   cluster.events.subscribe({

@@ -2,8 +2,9 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterOptions } from '../../cluster/index.ts';
-import { formatHostPort } from '../../lib/rpc/index.ts';
+import { formatHostPort, parseHostPort } from '../../lib/rpc/index.ts';
 import { hostAndPort } from '../../server/web/index.ts';
+import type { PodPeers } from '../../services/kubernetes/index.ts';
 import { seedAddresses } from '../flags/cluster_flags.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
 import { version } from '../version.ts';
@@ -18,6 +19,8 @@ interface StartState {
   readonly configHash: string;
   readonly lostPowerSinceMs: number | undefined;
   readonly hasStores: boolean;
+  /** Set with `--kubernetes.pod`. */
+  readonly peers: PodPeers | undefined;
 }
 
 export function clusterOptions({ flags, settings }: NodeContext, state: StartState): ClusterOptions {
@@ -51,12 +54,34 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     dataPath: join(settings.dataPath, 'control'),
     lostPowerSinceMs: state.lostPowerSinceMs,
     tls: tlsFiles(flags),
+    ...(state.peers && podOptions(flags, state.peers, state.httpAddress)),
   };
 }
 
-/** The address to advertise for a listener: the host name replaces a wildcard. */
-export function reachableAddress(address: string): string {
+function podOptions(
+  flags: NodeContext['flags'],
+  peers: PodPeers,
+  httpAddress: string,
+): Partial<ClusterOptions> {
+  const { host, port } = parseHostPort(flags.clusterListenAddress, '--cluster.listen-address');
+  // A pod's host name does not resolve in other pods.
+  const ownHost = isWildcard(host) ? hostname() : host;
+  return {
+    httpAddress: reachableAddress(httpAddress, ownHost),
+    alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress, ownHost),
+    expect: peers.expect,
+    // The only node has no seeds, so that it bootstraps alone. Later nodes call it.
+    findSeeds:
+      peers.expect === 1
+        ? undefined
+        : () => peers.addresses().map((ip) => formatHostPort({ host: ip, port })),
+  };
+}
+
+const isWildcard = (host: string): boolean => host === '' || host === '0.0.0.0' || host === '::';
+
+/** The address to advertise for a listener: `ownHost` replaces a wildcard. */
+export function reachableAddress(address: string, ownHost: string = hostname()): string {
   const { host, port } = hostAndPort(address);
-  const isWildcard = host === '' || host === '0.0.0.0' || host === '::';
-  return formatHostPort({ host: isWildcard ? hostname() : host, port });
+  return formatHostPort({ host: isWildcard(host) ? ownHost : host, port });
 }

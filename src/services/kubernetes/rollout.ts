@@ -3,11 +3,12 @@
  * pod with a lower ordinal is down, and ignores the disruption budget.
  */
 import type { ClusterParts } from '../../cluster/index.ts';
+import type { PodSpec } from './pods.ts';
 import type { StatefulSetSpec } from './scaling.ts';
 
 export interface StatefulSet {
   readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
-  readonly spec: StatefulSetSpec;
+  readonly spec: StatefulSetSpec & { readonly template?: { readonly spec?: PodSpec } };
   readonly status?: { readonly currentRevision?: string; readonly updateRevision?: string };
 }
 
@@ -53,4 +54,20 @@ export function awaitedNodes({ members, nodeId, raft, shards }: RolloutCluster):
     if (inSync.includes(nodeId) && !inSync.some(staysUp)) for (const id of replicas) awaited.add(id);
   awaited.delete(nodeId);
   return [...awaited].sort();
+}
+
+/**
+ * For a node that stops because its StatefulSet runs Prometheus again with fewer replicas: the running nodes that keep their pods.
+ * They stop first, so that the other nodes' volumes have the newest state of the cluster, which a second takeover starts from.
+ */
+export function earlierToStop(
+  { members, nodeId }: RolloutCluster,
+  isRemoved: (id: string) => boolean,
+): string[] {
+  if (!isRemoved(nodeId)) return [];
+  return members
+    .all()
+    .filter(({ state, meta }) => state === 'alive' && !isRemoved(meta.id))
+    .map(({ meta }) => meta.id)
+    .sort();
 }

@@ -4,7 +4,7 @@ import { silentLogger } from '../../lib/base/index.ts';
 import { Scaling, type ScalingCluster } from './scaling.ts';
 
 function setUp(nodeId: string, statuses: Record<string, string>, stopped: string[] = []) {
-  const state = { statuses, voters: Object.keys(statuses), restarts: 0 };
+  const state = { statuses, voters: Object.keys(statuses), restarts: 0, isSizeStale: false };
   const cluster = {
     nodeId,
     raft: {
@@ -26,6 +26,7 @@ function setUp(nodeId: string, statuses: Record<string, string>, stopped: string
     cluster,
     log: silentLogger,
     restart: () => void state.restarts++,
+    isSizeStale: () => state.isSizeStale,
   });
   return { state, scaling };
 }
@@ -81,4 +82,16 @@ test('a node that has not bootstrapped restarts when the replicas change, and ne
   assert.equal(state.restarts, 0);
   await scaling.step({ replicas: 3 });
   assert.deepEqual([state.restarts, scaling.mustStay({ replicas: 3 })], [1, false]);
+});
+
+test('a change of the pods that run nodes restarts a node only before the bootstrap', async () => {
+  for (const [statuses, restarts] of [
+    [{}, 1],
+    [{ 't-1': 'active' }, 0],
+  ] as const) {
+    const { state, scaling } = setUp('t-1', { ...statuses });
+    state.isSizeStale = true;
+    await scaling.step({ replicas: 3 });
+    assert.equal(state.restarts, restarts);
+  }
 });

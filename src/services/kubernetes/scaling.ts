@@ -16,6 +16,8 @@ export interface ScalingDeps {
   readonly log: Logger;
   /** Stops the process, which Kubernetes then starts again. */
   readonly restart: () => void;
+  /** Whether the number of nodes that bootstrap has changed for another reason than `replicas`. */
+  readonly isSizeStale?: () => boolean;
 }
 
 const catchUpMs = 2_000;
@@ -32,7 +34,7 @@ export class Scaling {
   }
 
   /** Scaling to zero and uninstalling stop the whole cluster, and remove no member. */
-  #isRemoved(nodeId: string, spec: StatefulSetSpec | undefined): boolean {
+  isRemoved(nodeId: string, spec: StatefulSetSpec | undefined): boolean {
     const prefix = `${this.#deps.name}-`;
     const digits = nodeId.slice(prefix.length);
     if (!spec?.replicas || !nodeId.startsWith(prefix) || !/^\d+$/.test(digits)) return false;
@@ -49,7 +51,7 @@ export class Scaling {
   mustStay(spec: StatefulSetSpec | undefined): boolean {
     const { cluster } = this.#deps;
     const status = this.#status(cluster.nodeId);
-    if (!this.#isRemoved(cluster.nodeId, spec) || status === undefined) return false;
+    if (!this.isRemoved(cluster.nodeId, spec) || status === undefined) return false;
     return (
       status === 'active' ||
       status === 'draining' ||
@@ -63,7 +65,7 @@ export class Scaling {
     if (!spec?.replicas) return;
     this.#firstReplicas ??= spec.replicas;
     if (cluster.raft.group() === undefined) {
-      if (spec.replicas === this.#firstReplicas) return;
+      if (spec.replicas === this.#firstReplicas && !this.#deps.isSizeStale?.()) return;
       log.info(
         { replicas: spec.replicas },
         'Scaled before the bootstrap; restarting to read the new cluster size',
@@ -71,7 +73,7 @@ export class Scaling {
       return restart();
     }
     try {
-      await this.#updateSelf(this.#isRemoved(cluster.nodeId, spec));
+      await this.#updateSelf(this.isRemoved(cluster.nodeId, spec));
       if (cluster.raft.isLeader()) await this.#removeStopped(spec);
       this.#lastFailure = '';
     } catch (error) {
@@ -103,7 +105,7 @@ export class Scaling {
     const { cluster, log } = this.#deps;
     for (const { id, status } of cluster.members.committed()) {
       const isStopped = !isLiving(cluster.members.get(id)?.state ?? 'dead');
-      if (!isStopped || !this.#isRemoved(id, spec) || (status !== 'active' && status !== 'drained')) continue;
+      if (!isStopped || !this.isRemoved(id, spec) || (status !== 'active' && status !== 'drained')) continue;
       const next = status === 'active' ? 'draining' : 'forgotten';
       await cluster.admin.setMember(id, next);
       log.info({ node: id, status: next }, 'Removing a stopped node that the StatefulSet no longer includes');

@@ -16,6 +16,7 @@ export interface KubernetesFlags {
   /** Empty for in-cluster access. */
   readonly kubernetesKubeconfig: string;
   readonly kubernetesNodeName: string;
+  readonly kubernetesPod: string;
   readonly kubernetesStatefulSet: string;
   readonly operatorEnable: boolean;
   readonly operatorSelector: string;

@@ -1,30 +1,18 @@
 /** Watches the node's StatefulSet, runs `Scaling` on it, and delays the stop of a node that the cluster still needs. */
 
-import {
-  type DiscoveryDeps,
-  kubernetesAccess,
-  ownNamespace,
-  type WatchedObjects,
-  watchKubernetes,
-} from '../../collect/discovery/index.ts';
-import { type Clock, delay, type Logger, repeat, type Timer } from '../../lib/base/index.ts';
-import { awaitedNodes, type RolloutCluster, Rollouts, type StatefulSet } from './rollout.ts';
+import type { WatchedObjects } from '../../collect/discovery/index.ts';
+import { delay, repeat, type Timer } from '../../lib/base/index.ts';
+import { type KubernetesContext, type PodPeers, watchStatefulSet } from './pod_peers.ts';
+import { runsNode } from './pods.ts';
+import { awaitedNodes, earlierToStop, type RolloutCluster, Rollouts, type StatefulSet } from './rollout.ts';
 import { Scaling, type ScalingCluster } from './scaling.ts';
-import type { KubernetesFlags } from './settings.ts';
 
 const stepMs = 1_000;
 /** Without a leader a drain cannot progress, and a rollout may be the repair. The node's data then stays on its volume. */
 const leaderlessMsMax = 60_000;
 
-interface Context {
-  readonly flags: KubernetesFlags;
-  readonly discoveryDeps: DiscoveryDeps;
-  readonly clock: Clock;
-  readonly log: Logger;
-}
-
 export class StatefulSetFollower {
-  readonly #context: Context;
+  readonly #context: KubernetesContext;
   readonly #cluster: ScalingCluster & RolloutCluster;
   readonly #scaling: Scaling;
   readonly #stop = new AbortController();
@@ -32,7 +20,12 @@ export class StatefulSetFollower {
   #watch: WatchedObjects<StatefulSet> | undefined;
   #timer: Timer | undefined;
 
-  constructor(context: Context, cluster: ScalingCluster & RolloutCluster, restart: () => void) {
+  constructor(
+    context: KubernetesContext,
+    cluster: ScalingCluster & RolloutCluster,
+    restart: () => void,
+    peers?: PodPeers,
+  ) {
     this.#context = context;
     this.#cluster = cluster;
     this.#scaling = new Scaling({
@@ -40,28 +33,28 @@ export class StatefulSetFollower {
       cluster,
       log: context.log,
       restart,
+      isSizeStale: () => peers?.hasChanged === true,
     });
   }
 
   async start(): Promise<void> {
-    const { flags, discoveryDeps } = this.#context;
-    const resource = {
-      apiVersion: 'apps/v1',
-      plural: 'statefulsets',
-      namespace: await ownNamespace(),
-      fieldSelector: `metadata.name=${flags.kubernetesStatefulSet}`,
-    };
-    const access = kubernetesAccess(flags.kubernetesKubeconfig);
-    this.#watch = watchKubernetes(access, resource, discoveryDeps, () => this.#observe(), this.#stop.signal);
+    this.#watch = await watchStatefulSet(this.#context, () => this.#observe(), this.#stop.signal);
     if (this.#stop.signal.aborted) return;
     this.#timer = repeat(this.#context.clock, stepMs, () => {
       this.#observe();
-      return this.#scaling.step(this.#watch?.error === undefined ? this.#set?.spec : undefined);
+      const applies = this.#watch?.error === undefined && !this.#isGoingBack;
+      return this.#scaling.step(applies ? this.#set?.spec : undefined);
     });
   }
 
   get #set(): StatefulSet | undefined {
     return this.#watch?.objects.values().next().value;
+  }
+
+  /** Whether the StatefulSet is replacing all nodes with Prometheus. Nothing drains then, because no node would be left to drain to. */
+  get #isGoingBack(): boolean {
+    const template = this.#set?.spec.template;
+    return this.#context.flags.kubernetesPod !== '' && template !== undefined && !runsNode(template.spec);
   }
 
   #observe(): void {
@@ -70,6 +63,10 @@ export class StatefulSetFollower {
 
   /** What the node must wait for before it stops. */
   #obstacle(stopAtMs: number): string | undefined {
+    if (this.#isGoingBack) {
+      const earlier = earlierToStop(this.#cluster, (id) => this.#scaling.isRemoved(id, this.#set?.spec));
+      return earlier.length > 0 ? `${earlier.join(', ')} to stop` : undefined;
+    }
     if (this.#scaling.mustStay(this.#set?.spec)) return 'the drain to finish';
     const nodes = this.#rollouts.causedStop(stopAtMs) ? awaitedNodes(this.#cluster) : [];
     return nodes.length > 0 ? `${nodes.join(', ')} to be up and in sync` : undefined;

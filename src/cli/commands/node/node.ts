@@ -27,6 +27,7 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
   const logLevel = sharedLogLevel(flags.logLevel);
   const log = createLogger({ level: logLevel, format: flags.logFormat });
   for (const text of flags.notYetEffective) log.warn({}, text);
+  for (const text of flags.ignoredInPod) log.info({}, text);
   const hangUps = reloadOnHangUp();
   const stopSignal = nextStopSignal();
   const isStarted = new AbortController();
