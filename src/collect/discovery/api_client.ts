@@ -103,9 +103,16 @@ export class ApiClient {
   }
 
   async json<T>(request: ApiRequest, signal: AbortSignal): Promise<T> {
-    const { text } = await this.request(request, signal);
+    return (await this.jsonResponse<T>(request, signal)).body;
+  }
+
+  async jsonResponse<T>(
+    request: ApiRequest,
+    signal: AbortSignal,
+  ): Promise<{ body: T; headers: Reply['headers'] }> {
+    const { text, headers } = await this.request(request, signal);
     try {
-      return JSON.parse(text) as T;
+      return { body: JSON.parse(text) as T, headers };
     } catch (cause) {
       throw new ApiError(0, `${this.#describe(request)}: the response is not valid JSON`, { cause });
     }
@@ -170,6 +177,17 @@ function errorDetail(text: string): string {
       .replace(/(<[^>]*>|\s)+/g, ' ')
       .trim();
   }
+}
+
+/** Adds a credential as one of the section's headers: a redirect to another host drops it, and `file` is read for each request. */
+export function withSecretHeader(
+  config: HttpClientConfig,
+  name: string,
+  secret: string,
+  file = '',
+): HttpClientConfig {
+  const header = { values: [], secrets: file ? [] : [secret], files: file ? [file] : [] };
+  return { ...config, httpHeaders: { ...config.httpHeaders, [name]: header } };
 }
 
 /** Omits empty parameters, and repeats those that are lists. */

@@ -1,7 +1,7 @@
 /** `digitalocean_sd_configs`: lists droplets or managed databases. */
 import { type ApiClient, allPages, listIn } from './api_client.ts';
 import type { DigitalOceanSdConfig } from './config/clouds_hosting.ts';
-import { enclosed, hostPort, type Meta } from './meta_labels.ts';
+import { enclosedIfAny, hostPort, type Meta } from './meta_labels.ts';
 import { type ListedObject, pollingDiscovery } from './polling.ts';
 import type { DiscoveryDeps } from './refresh.ts';
 import type { Discovery } from './target_group.ts';
@@ -83,8 +83,8 @@ function dropletTargets(droplet: Droplet, port: number): Meta[] {
       size: droplet.size_slug,
       status: droplet.status,
       vpc: droplet.vpc_uuid,
-      features: features?.length ? enclosed(features) : undefined,
-      tags: tags?.length ? enclosed(tags) : undefined,
+      features: enclosedIfAny(features),
+      tags: enclosedIfAny(tags),
     },
   ];
 }

@@ -1,5 +1,5 @@
 /** The errors of discovery: invalid target lists, and failed requests for them. */
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
 
 /** A list of target groups (file, HTTP answer) that is not one. */
 export class BadTargetsError extends CodedError {
@@ -28,6 +28,10 @@ export class ApiError extends CodedError {
     this.status = status;
   }
 }
+
+/** Says what `error` has prevented, and keeps its status. */
+export const failureOf = (action: string, error: unknown): ApiError =>
+  new ApiError(error instanceof ApiError ? error.status : 0, `failed to ${action}: ${errorText(error)}`);
 
 export const hasStatus = (error: unknown, status: number): boolean =>
   error instanceof ApiError && error.status === status;

@@ -1,4 +1,5 @@
 /** Builds the `__meta_*` labels of discovered targets. */
+import { isIPv6, SocketAddress } from 'node:net';
 import { Labels } from '../../lib/model/index.ts';
 import { addressLabel } from './target_group.ts';
 
@@ -14,6 +15,16 @@ export const hostPort = (host: string, port: number): string =>
 /** `,a,b,`: a regular expression can match an item without regard to its position. */
 export const enclosed = (items: readonly string[], separator = ','): string =>
   separator + items.join(separator) + separator;
+
+/** Undefined for an empty list, which then produces no label. */
+export const enclosedIfAny = (
+  items: readonly string[] | null | undefined,
+  separator = ',',
+): string | undefined => (items?.length ? enclosed(items, separator) : undefined);
+
+/** An IPv6 address in its shortest form, as Prometheus prints one that it has parsed. Other text is unchanged. */
+export const canonicalIp = (address: string): string =>
+  isIPv6(address) ? new SocketAddress({ address, family: 'ipv6' }).address : address;
 
 /** One label per tag. With `presentPrefix`, a second label marks that the tag exists. */
 export function tagMeta(prefix: string, tags: Tags, presentPrefix?: string): Meta {

@@ -149,6 +149,7 @@ interface ProviderMetrics {
   readonly consulFailures: Counter;
   readonly consulDuration: Summary<'endpoint' | 'call'>;
   readonly nomadFailures: Counter;
+  readonly linodeFailures: Counter;
   readonly azureFailures: Counter;
   readonly azureCacheHits: Counter;
 }
@@ -183,6 +184,11 @@ function createProviderMetrics(registers: Registry[]): ProviderMetrics {
     nomadFailures: new Counter({
       name: 'prometheus_sd_nomad_failures_total',
       help: 'Failed Nomad refreshes.',
+      registers,
+    }),
+    linodeFailures: new Counter({
+      name: 'prometheus_sd_linode_failures_total',
+      help: 'Number of Linode service discovery refresh failures.',
       registers,
     }),
     azureFailures: new Counter({

@@ -1,7 +1,7 @@
 /** `nomad_sd_configs`: lists the services of Nomad's own registry. */
 import { type ApiClient, listIn, queryString } from './api_client.ts';
 import type { NomadSdConfig } from './config/registries.ts';
-import { enclosed, hostPort, type Meta } from './meta_labels.ts';
+import { enclosedIfAny, hostPort, type Meta } from './meta_labels.ts';
 import { type ListedObject, pollingDiscovery } from './polling.ts';
 import type { DiscoveryDeps } from './refresh.ts';
 import type { Discovery } from './target_group.ts';
@@ -64,5 +64,5 @@ const registrationMeta = (one: Registration, tagSeparator: string): Meta => ({
   service_address: one.Address,
   service_id: one.ID,
   service_port: one.Port,
-  tags: one.Tags?.length ? enclosed(one.Tags, tagSeparator) : undefined,
+  tags: enclosedIfAny(one.Tags, tagSeparator),
 });

@@ -14,6 +14,8 @@ const sliceSize = 250;
 export interface ListedObject {
   readonly id: string;
   readonly targets: readonly Meta[];
+  /** The mechanism has failed to read the object since it started, so the targets that a peer knows stay. */
+  readonly isUnread?: true;
 }
 
 export interface Lister {
@@ -49,11 +51,12 @@ export function pollingDiscovery(
       const refresh = async (): Promise<TargetGroup[]> => {
         failures = [];
         const groups: TargetGroup[] = [];
-        for (const { id, targets } of await lister.list(signal, onFailure)) {
+        for (const { id, targets, isUnread } of await lister.list(signal, onFailure)) {
           groups.push({
             source: id,
             labels: Labels.empty,
             targets: targets.map((meta) => metaLabels(mechanism, meta)),
+            ...(isUnread && { isUnread }),
           });
           if (groups.length % sliceSize === 0) await pause(deps.clock, 0, signal);
         }

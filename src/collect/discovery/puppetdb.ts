@@ -3,7 +3,7 @@ import { Pace } from '../../lib/base/index.ts';
 import { formatFloatG } from '../../lib/model/index.ts';
 import { listIn } from './api_client.ts';
 import type { PuppetDbSdConfig } from './config/hosts.ts';
-import { enclosed, hostPort, type Meta, sanitize } from './meta_labels.ts';
+import { enclosedIfAny, hostPort, type Meta, sanitize } from './meta_labels.ts';
 import { type ListedObject, pollingDiscovery } from './polling.ts';
 import type { DiscoveryDeps } from './refresh.ts';
 import type { Discovery } from './target_group.ts';
@@ -49,7 +49,7 @@ const resourceMeta = (one: Resource, { query, port, includeParameters }: PuppetD
   exported: one.exported === true,
   file: one.file,
   environment: one.environment,
-  tags: one.tags?.length ? enclosed(one.tags) : undefined,
+  tags: enclosedIfAny(one.tags),
   ...(includeParameters && Object.fromEntries(flattened('parameter', one.parameters))),
 });
 

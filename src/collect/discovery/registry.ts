@@ -14,13 +14,19 @@ import { createFileDiscovery } from './file.ts';
 import { createGceDiscovery } from './gce/discovery.ts';
 import { createHetznerDiscovery } from './hetzner.ts';
 import { createHttpDiscovery } from './http.ts';
+import { createIonosDiscovery } from './ionos.ts';
 import { createKubernetesDiscovery, kubernetesScope } from './kubernetes/discovery.ts';
+import { createLinodeDiscovery } from './linode.ts';
 import { createNomadDiscovery } from './nomad.ts';
+import { createOciDiscovery } from './oci/discovery.ts';
 import { createOpenstackDiscovery } from './openstack/discovery.ts';
+import { createOvhcloudDiscovery } from './ovhcloud.ts';
 import { createPuppetDbDiscovery } from './puppetdb.ts';
 import type { DiscoveryDeps } from './refresh.ts';
+import { createScalewayDiscovery } from './scaleway/discovery.ts';
 import { createStaticDiscovery } from './static.ts';
 import type { Discovery, DiscoveryScope } from './target_group.ts';
+import { createVultrDiscovery } from './vultr.ts';
 
 interface Section {
   readonly mechanism: string;
@@ -48,11 +54,17 @@ const mechanisms: { readonly [Config in DiscoveryConfig as Config['mechanism']]?
   gce: { create: createGceDiscovery },
   hetzner: { create: createHetznerDiscovery },
   http: { create: createHttpDiscovery },
+  ionos: { create: createIonosDiscovery },
   kubernetes: { create: createKubernetesDiscovery, scope: kubernetesScope },
+  linode: { create: createLinodeDiscovery },
   nomad: { create: createNomadDiscovery },
+  oci: { create: createOciDiscovery },
   openstack: { create: createOpenstackDiscovery },
+  ovhcloud: { create: createOvhcloudDiscovery },
   puppetdb: { create: createPuppetDbDiscovery },
+  scaleway: { create: createScalewayDiscovery },
   static: { create: createStaticDiscovery, scope: everyNode },
+  vultr: { create: createVultrDiscovery },
 };
 
 const byName = new Map<string, Mechanism<Section>>(Object.entries(mechanisms));

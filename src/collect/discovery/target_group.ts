@@ -13,7 +13,7 @@ export interface TargetGroup {
   readonly labels: Labels;
   /** Only this node knows the targets, so it scrapes them whichever node owns their shards. */
   readonly isLocal?: true;
-  /** Stands for a file, DNS name or service that the mechanism has failed to read since it started. */
+  /** Stands for a file, DNS name, service or machine that the mechanism has failed to read since it started. */
   readonly isUnread?: true;
 }
 

@@ -25,7 +25,7 @@ export { isMachineLocal } from './machine_local.ts';
 export { parseUrl } from './parse_url.ts';
 export { proxyRules } from './proxy.ts';
 export { RedirectError } from './redirects.ts';
-export type { Tokens } from './renewable.ts';
+export { Renewable, type Tokens } from './renewable.ts';
 export { requestErrorText } from './request_error.ts';
 export { basicAuthOf, urlOf } from './request_url.ts';
 export { retryAfterMs } from './retry_after.ts';

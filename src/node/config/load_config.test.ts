@@ -14,16 +14,16 @@ test('each unsupported discovery mechanism is named once', async () => {
   file_sd_configs: [{files: [x.json]}]
   http_sd_configs: [{url: 'http://x'}]
   dns_sd_configs: [{names: [x]}]
-  vultr_sd_configs: [{}, {}]
+  stackit_sd_configs: [{}, {}]
 - job_name: b
-  vultr_sd_configs: [{}]
+  stackit_sd_configs: [{}]
   kubernetes_sd_configs: [{role: pod}]
   lightsail_sd_configs: [{region: r}]
   kuma_sd_configs: [{server: 'http://e'}]
 `);
   assert.deepEqual(
     lines,
-    ['kuma', 'lightsail', 'vultr'].map(
+    ['kuma', 'lightsail', 'stackit'].map(
       (name) => `service discovery ${name} is ignored: it is not supported yet`,
     ),
   );

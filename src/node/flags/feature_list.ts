@@ -29,22 +29,17 @@ const operators = ['!=', '!~', '%', '*', '+', '-', '/', '<', '<=', '==', '=~', '
 
 const otherMechanisms = [
   'elasticache',
-  'ionos',
   'kuma',
   'lightsail',
-  'linode',
   'marathon',
   'msk',
   'nerve',
   'outscale',
-  'ovhcloud',
   'rds',
-  'scaleway',
   'serverset',
   'stackit',
   'triton',
   'uyuni',
-  'vultr',
 ];
 
 const all = (names: readonly string[], isOn = true): Record<string, boolean> =>

@@ -1,27 +1,10 @@
 /** Nomad, Hetzner, DigitalOcean and OpenStack against loopback servers. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
-import { type AddressInfo, connect } from 'node:net';
-import { join } from 'node:path';
-import { pipeline } from 'node:stream';
-import { type TestContext, test } from 'node:test';
-import { firstIdentity } from '../../../src/lib/http/testing/identities.ts';
-import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
-import { testDirectory } from '../../harness/nodes.ts';
+import { test } from 'node:test';
+import { skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { hostingApi, hostingToken, openstackApi } from './hosting_apis.ts';
 import { firstTargets, runProvider, serveProvider } from './provider.ts';
-
-/** The address and the meta labels, without their prefix. */
-const line = (labels: Record<string, string>): string =>
-  Object.entries(labels)
-    .filter(([name, value]) => /^__(meta|address)_/.test(name) && value !== '')
-    .map(([name, value]) => `${name}=${value}`.replace(/^__(meta_[a-z]+_|address__=)/, ''))
-    .join(' ');
-
-const discover = async (context: TestContext, mechanism: string, settings: object) =>
-  (await firstTargets(runProvider(context, mechanism, settings))).map(line).sort();
+import { discover, line, promtoolLines, serveBehindProxy } from './target_lines.ts';
 
 test('Nomad services of all namespaces; a response that is no list keeps the targets', async (context) => {
   let isBroken = false;
@@ -60,19 +43,6 @@ const hetzner = [
   { role: 'robot', port: 9100 },
 ];
 
-/** Prometheus cannot be given another endpoint, so a proxy leads every connection to the stand-in. */
-async function proxiedSettings(context: TestContext): Promise<object> {
-  const { port } = new URL(await serveProvider(context, hostingApi, { tls: firstIdentity }));
-  const proxy = createServer().on('connect', (_request, socket) => {
-    socket.write('HTTP/1.1 200 OK\r\n\r\n');
-    pipeline(socket, connect(Number(port), '127.0.0.1'), socket, () => undefined);
-  });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  context.after(() => void proxy.close());
-  const proxy_url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-  return { ...hostingToken, proxy_url, tls_config: { ca: firstIdentity.cert, server_name: 'target.test' } };
-}
-
 test('Hetzner and DigitalOcean', async (context) => {
   const url = await serveProvider(context, hostingApi);
   Object.assign(process.env, { TORCHRING_HETZNER_ENDPOINT: url, TORCHRING_DIGITALOCEAN_ENDPOINT: url });
@@ -95,20 +65,12 @@ test('Hetzner and DigitalOcean', async (context) => {
   );
 
   await context.test("have promtool's labels", { skip: skipWithoutPeers }, async () => {
-    const settings = await proxiedSettings(context);
-    const job = {
-      job_name: 'a',
+    const settings = { ...hostingToken, ...(await serveBehindProxy(context, hostingApi)).settings };
+    const real = await promtoolLines(context, {
       digitalocean_sd_configs: [settings],
       hetzner_sd_configs: hetzner.map((section) => ({ ...settings, ...section })),
-    };
-    const file = join(testDirectory(context), 'prometheus.yml');
-    writeFileSync(file, JSON.stringify({ scrape_configs: [job] }));
-    const { output } = await realTool('promtool', ['check', 'service-discovery', '--timeout=5s', file, 'a']);
-    const real: { discoveredLabels: Record<string, string> }[] = JSON.parse(output);
-    assert.deepEqual(
-      own.map((one) => one.replace(newer, '')).sort(),
-      real.map(({ discoveredLabels }) => line(discoveredLabels)).sort(),
-    );
+    });
+    assert.deepEqual(own.map((one) => one.replace(newer, '')).sort(), real);
   });
 });
 

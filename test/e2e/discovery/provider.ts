@@ -13,9 +13,12 @@ import { createDiscovery } from '../../../src/collect/discovery/registry.ts';
 import { groupTargets } from '../../../src/collect/discovery/testing/running.ts';
 import { Registry, seededRandom, silentLogger, systemClock } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
-import { decode, decodeYaml } from '../../../src/lib/config/index.ts';
+import { type Decoded, decode, decodeYaml } from '../../../src/lib/config/index.ts';
 
 export interface ProviderRequest {
+  readonly method: string;
+  /** The path and the query, as they were sent. */
+  readonly target: string;
   readonly path: string;
   readonly query: URLSearchParams;
   readonly headers: IncomingMessage['headers'];
@@ -31,9 +34,10 @@ export async function serveProvider(
   { tls, socket }: { tls?: ServerOptions; socket?: string } = {},
 ): Promise<string> {
   const listener = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
-    const { pathname: path, searchParams: query } = new URL(request.url ?? '', 'http://localhost');
+    const { method = '', url: target = '', headers } = request;
+    const { pathname: path, searchParams: query } = new URL(target, 'http://localhost');
     const body = await text(request).catch(() => '');
-    const result = handle({ path, query, body, headers: request.headers }, response);
+    const result = handle({ method, target, path, query, body, headers }, response);
     if (typeof result === 'string') response.end(result);
     else if (result !== undefined)
       response.setHeader('content-type', 'application/json').end(JSON.stringify(result));
@@ -57,10 +61,11 @@ const job = decode.object<{ sections: readonly DiscoveryConfig[] }>({
   sections: decode.inline(discoverySections),
 });
 
+export const decodeSections = (sections: object): Decoded<{ sections: readonly DiscoveryConfig[] }> =>
+  decodeYaml(JSON.stringify(sections), job, { file: 'test.yml' });
+
 export function runProvider(context: TestContext, mechanism: string, settings: object): RunningProvider {
-  const [section] = decodeYaml(JSON.stringify({ [`${mechanism}_sd_configs`]: [settings] }), job, {
-    file: 'test.yml',
-  }).value.sections;
+  const [section] = decodeSections({ [`${mechanism}_sd_configs`]: [settings] }).value.sections;
   assert.ok(section);
   const registry = new Registry();
   const metrics = createDiscoveryMetrics(registry);

@@ -213,7 +213,7 @@ function checkScaleway(config: Omit<ScalewaySdConfig, 'mechanism'>, report: Repo
   else if (!/^SCW[A-Z0-9]{17}$/.test(config.accessKey)) {
     report('invalid access key format, expected SCWXXXXXXXXXXXXXXXXX', 'access_key');
   }
-  if (!/^[a-z]{2}-[a-z]{3}-[0-9]$/.test(config.zone)) report(`invalid zone "${config.zone}"`, 'zone');
+  if (!/^[a-z]{2}-[a-z]{3,7}-[0-9]{1,2}$/.test(config.zone)) report(`invalid zone "${config.zone}"`, 'zone');
 }
 
 export interface StackitSdConfig extends PolledOverHttp {

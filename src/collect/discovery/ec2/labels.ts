@@ -1,5 +1,5 @@
 /** The labels of an EC2 instance. */
-import { enclosed, hostPort, type Meta, tagMeta } from '../meta_labels.ts';
+import { enclosed, enclosedIfAny, hostPort, type Meta, tagMeta } from '../meta_labels.ts';
 
 export interface XmlList<T> {
   readonly item?: readonly T[];
@@ -48,8 +48,8 @@ function vpcMeta(instance: Instance): Meta {
     vpc_id: instance.vpcId,
     primary_subnet_id: instance.subnetId,
     subnet_id: enclosed([...subnets]),
-    ipv6_addresses: ipv6.length > 0 ? enclosed(ipv6) : undefined,
-    primary_ipv6_addresses: primaryByDevice.length > 0 ? enclosed(primaryByDevice) : undefined,
+    ipv6_addresses: enclosedIfAny(ipv6),
+    primary_ipv6_addresses: enclosedIfAny(primaryByDevice),
     default_ipv6_address: primaryByDevice.find(Boolean) ?? ipv6[0],
   };
 }

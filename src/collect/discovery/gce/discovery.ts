@@ -4,7 +4,7 @@ import { httpClient } from '../../../lib/config/index.ts';
 import { googleTokens } from '../../../lib/http/index.ts';
 import { allPages, queryString } from '../api_client.ts';
 import type { GceSdConfig } from '../config/clouds_enterprise.ts';
-import { enclosed, hostPort, type Meta, type Tags, tagMeta } from '../meta_labels.ts';
+import { enclosedIfAny, hostPort, type Meta, type Tags, tagMeta } from '../meta_labels.ts';
 import { pollingDiscovery } from '../polling.ts';
 import type { DiscoveryDeps } from '../refresh.ts';
 import type { Discovery } from '../target_group.ts';
@@ -69,7 +69,7 @@ function targetsOf(instance: Instance, config: GceSdConfig): Meta[] {
       subnetwork: primary.subnetwork,
       private_ip: primary.networkIP,
       public_ip: access?.type === 'ONE_TO_ONE_NAT' ? access.natIP : undefined,
-      tags: tags?.items?.length ? enclosed(tags.items, config.tagSeparator) : undefined,
+      tags: enclosedIfAny(tags?.items, config.tagSeparator),
       ...tagMeta(
         'interface_ipv4_',
         Object.fromEntries(networkInterfaces.map(({ name, networkIP }) => [name, networkIP])),
