@@ -3,6 +3,7 @@
 import { errorText } from '../base/index.ts';
 import { type Decoder, decodeNode, mapEntry, nodeKind, type Scope } from './decoder.ts';
 import type { MapNode, YamlNode } from './document.ts';
+import { printField } from './effective_values.ts';
 import { isNullScalar } from './scalar_value.ts';
 
 function isNull(node: YamlNode): boolean {
@@ -55,9 +56,11 @@ export function map<T>(value: Decoder<T>, key?: Decoder<string>): Decoder<Readon
   };
 }
 
+const printerOf = <T>({ print }: Decoder<T>): Pick<Decoder<T>, 'print'> => (print ? { print } : {});
+
 /** undefined where null is written. */
 export function optional<T>(decoder: Decoder<T>): Decoder<T | undefined> {
-  return { zero: undefined, decode: (node, scope) => decoder.decode(node, scope) };
+  return { ...printerOf(decoder), zero: undefined, decode: (node, scope) => decoder.decode(node, scope) };
 }
 
 /** Reports a problem of a section, at the line of the named YAML field, or of an item of that list, if it is written. */
@@ -72,7 +75,10 @@ export interface InlineDecoder<T> {
   initial(): T;
 }
 
-export interface ObjectDecoder<T> extends Decoder<T>, InlineDecoder<T> {}
+export interface ObjectDecoder<T> extends Decoder<T>, InlineDecoder<T> {
+  /** The fields of `value` that hold a scalar or a list of texts, by their YAML names. See `printField`. */
+  printFields(value: object): Record<string, unknown>;
+}
 
 export interface FieldSpec<T> {
   readonly yaml: string;
@@ -138,6 +144,7 @@ export function section<Raw extends object, T>(
 }
 
 const silent: Report = () => {};
+const unwritten: MapNode = { kind: 'map', line: 1, column: 1, entries: [] };
 
 class SectionDecoder<Raw extends object, T> implements ObjectDecoder<T> {
   readonly #specs: readonly (readonly [string, FieldSpec<unknown> | InlineSpec<unknown>])[];
@@ -199,7 +206,33 @@ class SectionDecoder<Raw extends object, T> implements ObjectDecoder<T> {
       return node === undefined ? spec.initial : decodeNode(spec.decoder, node, scope.child(spec.yaml));
     });
     const sound = scope.context.problems.length === problemsBefore;
-    return this.#finish(raw, sound ? reporter(map, scope) : silent, scope);
+    const isPrinted = scope.context.onPrinted !== undefined;
+    if (isPrinted) this.#print(map, raw, scope);
+    const value = this.#finish(raw, sound ? reporter(map, scope) : silent, scope);
+    if (isPrinted) this.#print(map, Object(value), scope);
+    return value;
+  }
+
+  printFields(value: object): Record<string, unknown> {
+    return Object.fromEntries(
+      this.#specs.flatMap(([key, spec]) => (isInline(spec) ? [] : printField(spec, Reflect.get(value, key)))),
+    );
+  }
+
+  #print(map: MapNode, value: object, scope: Scope): void {
+    for (const [name, printed] of Object.entries(this.printFields(value))) {
+      // A text without a default differs from any that is written. For example, `keepequal` refuses every `regex`.
+      const isUnset = this.#byYaml.get(name)?.initial === undefined && mapEntry(map, name) === undefined;
+      if (isUnset && typeof printed === 'string') continue;
+      if (map !== unwritten || printed) scope.context.onPrinted?.(scope.child(name), printed);
+    }
+    for (const { yaml, decoder, initial } of this.#byYaml.values()) {
+      if (!(decoder instanceof SectionDecoder) || initial === undefined) continue;
+      const node = mapEntry(map, yaml);
+      // A section such as queue_config has its defaults if it is absent, and zero values if it is null.
+      if (node === undefined) decoder.decodeFields(unwritten, scope.child(yaml));
+      else if (isNull(node)) scope.context.onPrinted?.(scope.child(yaml), decoder.printFields(decoder.zero));
+    }
   }
 
   #collect(read: (spec: FieldSpec<unknown> | InlineSpec<unknown>) => unknown): Raw {
@@ -221,6 +254,7 @@ function reporter(map: MapNode, scope: Scope): Report {
 /** A decoder with a check of its value. */
 export function checked<T>(decoder: Decoder<T>, check: (value: T) => string | undefined): Decoder<T> {
   return {
+    ...printerOf(decoder),
     zero: decoder.zero,
     decode(node: YamlNode, scope: Scope): T {
       const before = scope.context.problems.length;

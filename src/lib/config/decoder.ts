@@ -14,6 +14,8 @@ export interface Decoder<T> {
   readonly zero: T;
   /** Called for nodes that are not null. */
   decode(node: YamlNode, scope: Scope): T;
+  /** The value as Prometheus prints it, such as `1m30s` for 90,000 ms. Texts need none. */
+  print?(value: T): unknown;
 }
 
 /** Where relative paths start and what `$VAR` means; given from outside so that decoding stays pure. */
@@ -55,6 +57,8 @@ export class DecodeContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly compatibility: Compatibility;
   readonly ignoreUnknownFields: boolean;
+  /** Set while a file is decoded for `effectiveValues`. Undefined stands for a field that Prometheus does not print. */
+  onPrinted: ((scope: Scope, value: unknown) => void) | undefined;
   #visitsLeft: number;
 
   constructor(options: DecodeOptions, nodes: number) {
@@ -97,6 +101,10 @@ export class Scope {
     this.context.record({ line: node.line, column: node.column, field: this.path(), message });
   }
 
+  segments(): (string | number)[] {
+    return this.#parent === undefined ? [] : [...this.#parent.segments(), this.#segment];
+  }
+
   path(): string {
     if (this.#parent === undefined) return '';
     const before = this.#parent.path();
@@ -112,7 +120,9 @@ export function decodeNode<T>(decoder: Decoder<T>, node: YamlNode, scope: Scope)
     if (scope.context.problems.length === 0) scope.problem(node, 'document contains excessive aliasing');
     return decoder.zero;
   }
-  return decoder.decode(node, scope);
+  const value = decoder.decode(node, scope);
+  if (decoder.print !== undefined) scope.context.onPrinted?.(scope, decoder.print(value));
+  return value;
 }
 
 /** Names what a node is, in the words of YAML errors. */

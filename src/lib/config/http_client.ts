@@ -12,7 +12,7 @@ import {
   type Report,
   section,
 } from './collections.ts';
-import type { Decoder } from './decoder.ts';
+import type { Decoder, Scope } from './decoder.ts';
 import type {
   AuthorizationConfig,
   BasicAuthConfig,
@@ -250,7 +250,7 @@ export function httpClient(http2 = true): ObjectDecoder<HttpClientConfig> {
   );
 }
 
-function finishHttpClient(raw: RawHttpClient, report: Report): HttpClientConfig {
+function finishHttpClient(raw: RawHttpClient, report: Report, scope: Scope | undefined): HttpClientConfig {
   const { bearerToken, bearerTokenFile, ...client } = raw;
   checkProxy(client, report);
   const bearer = countSet(bearerToken, bearerTokenFile);
@@ -270,15 +270,16 @@ function finishHttpClient(raw: RawHttpClient, report: Report): HttpClientConfig 
   );
   if (schemes.length > 1) report('at most one of basic_auth, oauth2 & authorization must be configured');
   if (bearer === 0 || client.authorization !== undefined) return client;
-  return {
-    ...client,
-    authorization: {
-      type: 'Bearer',
-      credentials: bearerToken,
-      credentialsFile: bearerTokenFile,
-      credentialsRef: '',
-    },
+  const token = {
+    type: 'Bearer',
+    credentials: bearerToken,
+    credentialsFile: bearerTokenFile,
+    credentialsRef: '',
   };
+  // Prometheus prints a bearer token as an authorization.
+  scope?.context.onPrinted?.(scope.child(bearerField), undefined);
+  scope?.context.onPrinted?.(scope.child('authorization'), authorization.printFields(token));
+  return { ...client, authorization: token };
 }
 
 /** Whether requests carry credentials of a kind that excludes cloud providers' own. */

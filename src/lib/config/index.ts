@@ -12,6 +12,7 @@ export {
 } from './decoder.ts';
 export { digestOf } from './digest.ts';
 export { findPlace, type MapNode, type ScalarNode, type YamlNode } from './document.ts';
+export { effectiveValues, printYaml, type Values } from './effective_values.ts';
 export { ConfigError, type ConfigProblem, formatProblem } from './errors.ts';
 export { decodeFileText } from './file_text.ts';
 export { type GoUrl, parseGoUrl } from './go_url.ts';
@@ -28,7 +29,7 @@ export type {
   TlsVersion,
 } from './http_client_types.ts';
 export { parseJson } from './json_syntax.ts';
-export { parseByteSize, parseGoDuration } from './quantities.ts';
+export { formatByteSize, parseByteSize, parseGoDuration } from './quantities.ts';
 export { legacyNameProblem, relabelConfigs, relabelDocument } from './relabel.ts';
 export type { RelabelAction, RelabelConfig } from './relabel_types.ts';
 export { Relabeler } from './relabeler.ts';

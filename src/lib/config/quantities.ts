@@ -67,3 +67,12 @@ export function parseByteSize(text: string): number {
   }
   return found?.[1] === '-' ? -total : total;
 }
+
+/** A size as Prometheus prints it, such as `1GiB512MiB`. */
+export function formatByteSize(bytes: number): string {
+  const parts = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'].map((unit, power) => {
+    const count = Math.floor(bytes / 1024 ** power) % 1024;
+    return count > 0 ? `${count}${unit}` : '';
+  });
+  return parts.reverse().join('') || '0B';
+}

@@ -1,12 +1,12 @@
 // Decoders of single values. Each states what it accepts; all of them follow what Prometheus' YAML library
 // does with a scalar of another kind (a number where text is wanted is taken as written, and so on).
 import { errorText } from '../base/index.ts';
-import { AnchoredRegex, isValidLabelName, parseDuration, quoteGo } from '../model/index.ts';
+import { AnchoredRegex, formatDuration, isValidLabelName, parseDuration, quoteGo } from '../model/index.ts';
 import type { Decoder, Scope } from './decoder.ts';
 import { nodeKind } from './decoder.ts';
 import type { ScalarNode, YamlNode } from './document.ts';
 import { parseGoUrl } from './go_url.ts';
-import { parseByteSize, parseGoDuration } from './quantities.ts';
+import { formatByteSize, parseByteSize, parseGoDuration } from './quantities.ts';
 import { scalarValue } from './scalar_value.ts';
 
 /** Text of a scalar, or undefined after a problem was recorded. */
@@ -40,6 +40,8 @@ export function fromText<T>(zero: T, parse: (text: string, scope: Scope) => T): 
   };
 }
 
+const same = <T>(value: T): T => value;
+
 /** Any scalar, as written. */
 export const string: Decoder<string> = fromText('', (text) => text);
 
@@ -65,6 +67,7 @@ export function hidden<T>(decoder: Decoder<T>): Decoder<T> {
 
 export const bool: Decoder<boolean> = {
   zero: false,
+  print: same,
   decode(node: YamlNode, scope: Scope): boolean {
     const value = node.kind === 'scalar' ? scalarValue(node) : undefined;
     if (value?.type === 'bool') return value.value;
@@ -85,6 +88,7 @@ function integer(min: number, max: number): Decoder<number> {
   const wanted = min === 0 ? 'a whole number that is not negative' : 'a whole number';
   return {
     zero: 0,
+    print: same,
     decode(node: YamlNode, scope: Scope): number {
       const value = numeric(node, scope, wanted);
       if (value === undefined) return 0;
@@ -106,11 +110,15 @@ export const uint: Decoder<number> = integer(0, 2 ** 64);
 
 export const float: Decoder<number> = {
   zero: 0,
+  print: same,
   decode: (node, scope) => numeric(node, scope, 'a number') ?? 0,
 };
 
 /** Prometheus' durations (`1h30m`), in milliseconds. */
-export const duration: Decoder<number> = fromText(0, (text) => parseDuration(text));
+export const duration: Decoder<number> = {
+  ...fromText(0, (text) => parseDuration(text)),
+  print: formatDuration,
+};
 
 /** Go's durations (`1.5s`, `100us`; a bare number counts nanoseconds), in milliseconds. */
 export const goDuration: Decoder<number> = {
@@ -126,7 +134,7 @@ export const goDuration: Decoder<number> = {
 export const goDurationText: Decoder<number> = fromText(0, parseGoDuration);
 
 /** `10MB`, `1GiB`, in bytes; units are powers of 1024. */
-export const byteSize: Decoder<number> = fromText(0, parseByteSize);
+export const byteSize: Decoder<number> = { ...fromText(0, parseByteSize), print: formatByteSize };
 
 /** One of the values. `message` says what is wrong with another one. */
 export function oneOf<T extends string>(
@@ -187,6 +195,7 @@ export const labelName: Decoder<string> = fromText('', (text) => {
 /** Anything at all, as plain values: for parts of a file whose shape is the user's own. */
 export const anyValue: Decoder<unknown> = {
   zero: undefined,
+  print: same,
   decode(node: YamlNode, scope: Scope): unknown {
     if (!scope.context.visit()) {
       scope.problem(node, 'document contains excessive aliasing');

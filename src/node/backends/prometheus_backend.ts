@@ -36,7 +36,7 @@ import { countsSteps } from '../flags/features.ts';
 import { ownMetrics } from '../own_metrics.ts';
 import { unreachableInfos } from '../peers/unreachable_nodes.ts';
 import { type NodeApi, replyOf, started } from '../routes/node_api.ts';
-import { retentionText } from '../storage/storage_settings.ts';
+import { effectiveRetention, retentionText } from '../storage/storage_settings.ts';
 import { buildInfo } from '../version.ts';
 import type { NodeServices } from '../wiring/services.ts';
 import { bucketStatus } from './bucket_status.ts';
@@ -67,6 +67,8 @@ export class NodeBackend implements PrometheusBackend {
   readonly #startedAtMs: number;
   readonly #valueCounter: ValueCounter;
   readonly #ruleListings: RuleListings;
+  /** Printing parses the file again, and the UI asks every minute. */
+  readonly #configTexts = new WeakMap<PrometheusConfig, string>();
 
   constructor(node: NodeApi, remote: RemoteBackend) {
     this.remote = remote;
@@ -291,7 +293,13 @@ export class NodeBackend implements PrometheusBackend {
   }
 
   configText(): string {
-    return statusYaml(this.#config);
+    const config = this.#config;
+    const { flags } = this.#node;
+    const text =
+      this.#configTexts.get(config) ??
+      statusYaml(config, flags.configFile, effectiveRetention(config.storage, flags));
+    this.#configTexts.set(config, text);
+    return text;
   }
 
   flags(): Readonly<Record<string, string>> {

@@ -37,8 +37,9 @@ test('each step has the labels after its rule, until the target is dropped', () 
 
 test('a job from scrape_config_files is shown with merged fields and without secrets', () => {
   const yaml = scrapePoolYaml(config, 'second');
-  assert.match(yaml, /^job_name: second\nscrape_interval: 1m\n/);
-  assert.match(yaml, /^basic_auth:\n {2}username: 1\.10\n {2}password: <secret>$/m);
+  assert.match(yaml, /^job_name: second$/m);
+  assert.match(yaml, /^scrape_interval: 1m$/m);
+  assert.match(yaml, /^basic_auth:\n {2}username: "1\.10"\n {2}password: <secret>$/m);
   assert.match(yaml, /replacement: ""/);
 });
 

@@ -1,10 +1,10 @@
 /** The data of /api/v1/targets/relabel_steps and /api/v1/scrape_pools/config. */
-import { parse, stringify } from 'yaml';
 import { Relabeler } from '../../collect/scrape/settings.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import type { RelabelConfig } from '../../lib/config/index.ts';
-import { formatDuration, type Labels, quoteGo } from '../../lib/model/index.ts';
+import { type Labels, quoteGo } from '../../lib/model/index.ts';
 import type { JobPlace, PrometheusConfig } from '../config/config_types.ts';
+import { jobYaml } from '../config/status_yaml.ts';
 
 function findPool(
   config: PrometheusConfig,
@@ -50,30 +50,7 @@ export function relabelSteps(
   });
 }
 
-/** The job as written, without secrets, with aliases resolved and the main defaults filled in. */
 export function scrapePoolYaml(config: PrometheusConfig, pool: string): string {
   const { job, place } = findPool(config, pool);
-  // The file passed validation when it was loaded. The failsafe schema keeps scalars such as 1.10 as written.
-  const file = parse(place.shownYaml, {
-    schema: 'failsafe',
-    customTags: ['null'],
-    merge: true,
-    uniqueKeys: false,
-    maxAliasCount: -1,
-    logLevel: 'silent',
-  }) as { scrape_configs: object[] };
-  const shown = {
-    job_name: job.jobName,
-    scrape_interval: formatDuration(job.scrapeIntervalMs),
-    scrape_timeout: formatDuration(job.scrapeTimeoutMs),
-    metrics_path: job.metricsPath,
-    scheme: job.scheme,
-    ...file.scrape_configs[place.index],
-  };
-  return stringify(shown, {
-    schema: 'failsafe',
-    customTags: ['null'],
-    aliasDuplicateObjects: false,
-    lineWidth: 0,
-  });
+  return jobYaml(job, place);
 }

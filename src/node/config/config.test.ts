@@ -11,7 +11,6 @@ import {
   type PrometheusConfig,
   parsePrometheusConfig,
 } from './config.ts';
-import { statusYaml } from './status_yaml.ts';
 
 function parse(text: string, environment: Readonly<Record<string, string>> = {}): PrometheusConfig {
   return parsePrometheusConfig(text, { file: 'p.yml', directory: '/etc/p', environment });
@@ -232,14 +231,6 @@ test('rules are checked one by one, each named by group and number', async () =>
   assert.match(message, /a\.yml:8: .*rule 2, "b": annotation "x": no template/);
   assert.match(message, /a\.yml:11: .*invalid field 'for' in recording rule/);
   assert.match(message, /a\.yml:12: .*one of 'record' or 'alert' must be set/);
-});
-
-test('status/config shows external labels with their variables expanded', () => {
-  const text = `global: {external_labels: {region: "\${REGION}", id: $ID, a: b}}\nrule_files: [$ID]`;
-  assert.equal(
-    statusYaml(parse(text, { REGION: 'north', ID: '007' })),
-    'global:\n  external_labels:\n    region: "north"\n    id: "007"\n    a: b\nrule_files:\n- $ID\n',
-  );
 });
 
 test("the field outofordertimewindow of Prometheus' status/config is accepted and ignored", () => {

@@ -52,7 +52,7 @@ export interface FileReader {
 type Pending = PendingScrapeConfig<DiscoveryConfig>;
 
 const { field, list } = decode;
-const scrapeEntry = scrapeConfig(discoverySections, checkStaticTargets);
+export const scrapeEntry: ObjectDecoder<Pending> = scrapeConfig(discoverySections, checkStaticTargets);
 const scrapeEntries = list(scrapeEntry, { nullItem: 'empty or null scrape config section' });
 
 interface Runtime {
@@ -87,7 +87,7 @@ interface RawConfig
 
 type Main = Omit<PrometheusConfig, 'shownYaml' | 'jobPlaces'>;
 
-const mainConfig: ObjectDecoder<Main> = decode.section<RawConfig, Main>(
+export const mainConfig: ObjectDecoder<Main> = decode.section<RawConfig, Main>(
   {
     global: field('global', globalConfig, globalConfig.initial()),
     runtime: field('runtime', runtime),

@@ -2,6 +2,7 @@
 
 import type { Retention as SeriesRetention } from '../../alerts/rules/index.ts';
 import type { Consensus } from '../../cluster/index.ts';
+import { formatByteSize } from '../../lib/config/index.ts';
 import { diskSpaceSync } from '../../lib/disk/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
@@ -19,7 +20,7 @@ const defaultRetention: Retention = { timeMs: 15 * 86_400_000, sizeBytes: 0, per
 const agentWindowMs = 3_600_000;
 
 /** As in Prometheus: 0 is unset, a percentage replaces the size, and the default applies only when nothing is set. */
-function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags): Retention {
+export function effectiveRetention({ retention }: StorageConfig, flags: RetentionFlags): Retention {
   const { percentage } = retention;
   const timeMs = retention.timeMs || flags.retentionTimeMs;
   const sizeBytes = retention.sizeBytes || flags.retentionSizeBytes;
@@ -72,13 +73,4 @@ export function retentionText(storage: StorageConfig, flags: RetentionFlags): st
   if (sizeBytes > 0) limits.push(formatByteSize(sizeBytes));
   if (percentage > 0) limits.push(`${percentage}%`);
   return limits.join(' or ');
-}
-
-/** A size as Prometheus prints it, such as `1GiB512MiB`. */
-function formatByteSize(bytes: number): string {
-  const parts = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'].map((unit, power) => {
-    const count = Math.floor(bytes / 1024 ** power) % 1024;
-    return count > 0 ? `${count}${unit}` : '';
-  });
-  return parts.reverse().join('') || '0B';
 }
