@@ -6,6 +6,8 @@ import {
   createAwsSigner,
   googleTokens,
   type HttpConnections,
+  inRandomOrder,
+  type Lookup,
   type OutgoingRequest,
   openDispatcher,
   type Reply,
@@ -22,11 +24,13 @@ export type EndpointConfig = Pick<
   RemoteWriteConfig,
   'url' | 'remoteTimeoutMs' | 'headers' | 'httpClientConfig'
 > &
-  Partial<Pick<RemoteWriteConfig, 'sigv4' | 'azuread' | 'googleIam'>>;
+  Partial<Pick<RemoteWriteConfig, 'sigv4' | 'azuread' | 'googleIam' | 'roundRobinDns'>>;
 
 export interface EndpointDeps {
   readonly clock: Clock;
   readonly version: string;
+  /** In place of the thread's resolver. */
+  readonly lookup?: Lookup;
 }
 
 const poolLimits = { perOriginMax: 64, idleMs: 5 * 60_000, connectTimeoutMs: 30_000 };
@@ -35,10 +39,12 @@ export class Endpoint {
   readonly #config: EndpointConfig;
   readonly #clock: Clock;
   readonly #headers: Headers;
+  readonly #lookup: Lookup | undefined;
   #pool: Promise<HttpConnections> | undefined;
   #authorize: Authorize | undefined;
 
-  constructor(config: EndpointConfig, { clock, version }: EndpointDeps) {
+  constructor(config: EndpointConfig, { clock, version, lookup }: EndpointDeps) {
+    this.#lookup = config.roundRobinDns === true ? inRandomOrder(lookup) : lookup;
     this.#config = config;
     this.#clock = clock;
     this.#headers = {
@@ -89,7 +95,10 @@ export class Endpoint {
 
   /** At the first use, so that a missing TLS file fails requests only until it appears. */
   #openPool(): Promise<HttpConnections> {
-    this.#pool ??= openDispatcher(this.#config.httpClientConfig, poolLimits).catch((error: unknown) => {
+    this.#pool ??= openDispatcher(this.#config.httpClientConfig, {
+      ...poolLimits,
+      lookup: this.#lookup,
+    }).catch((error: unknown) => {
       this.#pool = undefined;
       throw error;
     });

@@ -3,14 +3,15 @@ import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { connect, isIP, type LookupFunction, Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import { shuffle, systemRandom } from '../base/index.ts';
 import type { AllowedHosts } from './allowed_hosts.ts';
 import { checkServerName } from './certificates.ts';
-import { createLookup } from './dns/lookup.ts';
+import { createLookup, type Lookup } from './dns/lookup.ts';
 import { statusText } from './status.ts';
 import { type TlsOptions, withGoDefaults } from './tls.ts';
 
 /** One for the thread: it caches the name servers, and the results that came too late for their connection. */
-const lookup = createLookup();
+const threadLookup = createLookup();
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 };
 const socksPort = 1080;
 const tcpOptions = {
@@ -21,8 +22,23 @@ const tcpOptions = {
   autoSelectFamilyAttemptTimeout: 2_000,
 };
 
+/** Lists a name's addresses in random order. A connection tries them in turn, so each gets an equal share. */
+export function inRandomOrder(lookup: Lookup = threadLookup): Lookup {
+  const random = systemRandom();
+  return (host, options, callback, isAbandoned) => {
+    const done: typeof callback = (error, found, family) =>
+      callback(error, typeof found === 'string' ? found : shuffle([...found], random), family);
+    lookup(host, options, done, isAbandoned);
+  };
+}
+
 /** The socket fails if `allowed` lacks the host. */
-export function connectTcp(host: string, port: number, allowed?: AllowedHosts): Socket {
+export function connectTcp(
+  host: string,
+  port: number,
+  allowed?: AllowedHosts,
+  lookup: Lookup = threadLookup,
+): Socket {
   const refusal = allowed?.refusalOf(host, port);
   if (refusal !== undefined) return new Socket().destroy(new Error(refusal));
   const find: LookupFunction = (name, options, callback) =>
@@ -63,11 +79,12 @@ export class Dialer {
     proxy: ProxyServer | undefined,
     signal: AbortSignal,
     allowed?: AllowedHosts,
+    lookup?: Lookup,
   ): Promise<Socket> {
     const first = proxy?.url ?? url;
     const tcp = this.#socketPath
       ? connect({ path: this.#socketPath })
-      : connectTcp(hostOf(first), portOf(first), allowed);
+      : connectTcp(hostOf(first), portOf(first), allowed, lookup);
     const close = (): void => void tcp.destroy();
     tcp.on('error', close);
     signal.addEventListener('abort', close);

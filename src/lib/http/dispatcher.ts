@@ -8,6 +8,7 @@ import { systemClock } from '../base/index.ts';
 import type { ProxyConfig, TlsConfig } from '../config/index.ts';
 import type { AllowedHosts } from './allowed_hosts.ts';
 import { Dialer, isForwarded, type ProxyServer } from './dialer.ts';
+import type { Lookup } from './dns/lookup.ts';
 import { type Connection, type ExchangeOptions, type Reply, RetryableError } from './exchange.ts';
 import { Http1Connection } from './http1.ts';
 import { Http2Connection } from './http2.ts';
@@ -29,6 +30,8 @@ export interface Connections {
   readonly verifyAfterMs?: number;
   /** Applies to every connection, and so to redirects too. */
   readonly allowedHosts?: AllowedHosts | undefined;
+  /** In place of the thread's resolver. */
+  readonly lookup?: Lookup | undefined;
 }
 
 /** The parts of an HTTP section that are about connections. */
@@ -183,7 +186,7 @@ export class HttpConnections {
     signal.addEventListener('abort', abort);
     this.#dials.add(dial);
     try {
-      return await this.#dialer.dial(url, proxy, dial.signal, this.#limits.allowedHosts);
+      return await this.#dialer.dial(url, proxy, dial.signal, this.#limits.allowedHosts, this.#limits.lookup);
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', abort);

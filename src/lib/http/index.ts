@@ -11,10 +11,11 @@ export {
   openCloudClient,
   TransportError,
 } from './cloud_client.ts';
-export { connectTcp, Dialer, hostOf, isForwarded, portOf } from './dialer.ts';
+export { connectTcp, Dialer, hostOf, inRandomOrder, isForwarded, portOf } from './dialer.ts';
 export { type Connections, type HttpConnections, openDispatcher, proxyServerFor } from './dispatcher.ts';
 export { DnsClient } from './dns/client.ts';
 export { DnsError } from './dns/errors.ts';
+export { createLookup, type Lookup } from './dns/lookup.ts';
 export type { DnsRecord } from './dns/message.ts';
 export { candidateNames, parseResolvConf, type ResolverConfig } from './dns/resolv_conf.ts';
 export { BodyBeginning, type Reply, type TakeChunk } from './exchange.ts';

@@ -37,9 +37,7 @@ test('sections without effect are named, unless they are empty', async () => {
     await said(
       'remote_write: [{url: "http://a", round_robin_dns: true}]\nstorage: {tsdb: {chunk_encoding: {floats: xor2}}}\n',
     ),
-    ['remote_write.round_robin_dns', 'storage.tsdb.chunk_encoding'].map(
-      (name) => `section ${name} has no effect yet`,
-    ),
+    ['storage.tsdb.chunk_encoding'].map((name) => `section ${name} has no effect yet`),
   );
 });
 
@@ -51,7 +49,6 @@ remote_write: [{url: 'http://a', convert_nhcb_to_classic: true, sigv4: {role_arn
   assert.deepEqual(
     lines.map((line) => /\S+\.\S+/.exec(line)?.[0]),
     [
-      'remote_write.convert_nhcb_to_classic',
       'global.query_max_series',
       'global.query_max_samples_read',
       'global.query_max_duration',

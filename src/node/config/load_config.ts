@@ -128,18 +128,6 @@ export function notYetEffective(prometheus: PrometheusConfig): string[] {
   const section = (isUsed: boolean, name: string): void => {
     if (isUsed) sentences.push(`section ${name} has no effect yet`);
   };
-  section(
-    prometheus.remoteWrite.some((one) => one.roundRobinDns),
-    'remote_write.round_robin_dns',
-  );
-  section(
-    prometheus.remoteWrite.some((one) => one.failedRequestLogging),
-    'remote_write.failed_request_logging',
-  );
-  section(
-    prometheus.remoteWrite.some((one) => one.convertNhcbToClassic),
-    'remote_write.convert_nhcb_to_classic',
-  );
   const { global, scrapeConfigs } = prometheus;
   section(global.queryMaxSeries > 0, 'global.query_max_series');
   section(global.queryMaxSamplesRead > 0, 'global.query_max_samples_read');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type RemoteWriteConfig, remoteWriteConfig } from '../../formats/remote/index.ts';
-import { Registry, silentLogger, systemClock } from '../../lib/base/index.ts';
+import { type Logger, Registry, silentLogger, systemClock } from '../../lib/base/index.ts';
 import { decodeYaml } from '../../lib/config/index.ts';
 import type { BatchMetadata, Labels, WriteBatch } from '../../lib/model/index.ts';
 import {
@@ -41,7 +41,7 @@ export class TestNode {
   wallSkippedMs = 0;
   #isOwner = false;
 
-  private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number) {
+  private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number, log: Logger) {
     this.stores = stores;
     this.store = stores[0] as ShardStore;
     this.disk = disk;
@@ -65,7 +65,7 @@ export class TestNode {
         nowMs: () => systemClock.nowMs() + this.wallSkippedMs,
         monotonicMs: () => systemClock.monotonicMs() + this.skippedMs,
       },
-      log: silentLogger,
+      log,
       metadata: () => this.metadata,
       heartbeats: () => this.heartbeats,
     });
@@ -80,11 +80,13 @@ export class TestNode {
       shards = 1,
       externalLabels = {},
       takeoverWaitMs = 0,
+      log = silentLogger,
     }: {
       disk?: MemoryDisk;
       shards?: number;
       externalLabels?: Record<string, string>;
       takeoverWaitMs?: number;
+      log?: Logger;
     } = {},
   ): Promise<TestNode> {
     // The store of a crashed node stays open, and its compactions would delete files of this one.
@@ -99,7 +101,7 @@ export class TestNode {
     const stores = await Promise.all(
       Array.from({ length: shards }, (_, shard) => directory.openShard(shard)),
     );
-    const node = new TestNode(stores, disk, takeoverWaitMs);
+    const node = new TestNode(stores, disk, takeoverWaitMs, log);
     node.writer.configure([config], { externalLabels, nameScheme: 'utf8' });
     context.after(() => {
       node.writer.stop();

@@ -34,7 +34,7 @@ export class Chunk {
   cursor = 0;
   /** When the shard accepted the record. Undefined for samples read from the shard, which are sorted by time. */
   readonly arrivedMs: number | undefined;
-  readonly #range: Range;
+  readonly range: Range;
   /** Another node sends the shard now. */
   isAbandoned = false;
 
@@ -44,12 +44,12 @@ export class Chunk {
     this.times = new Float64Array(memory, 0, capacity);
     this.words = new Int32Array(memory, capacity * 8, capacity * 2);
     this.series = new Int32Array(memory, capacity * 16, capacity);
-    this.#range = range;
+    this.range = range;
     this.arrivedMs = arrivedMs;
   }
 
   get unsent(): Range {
-    return this.arrivedMs === undefined ? [this.times[this.cursor] as number, this.#range[1]] : this.#range;
+    return this.arrivedMs === undefined ? [this.times[this.cursor] as number, this.range[1]] : this.range;
   }
 
   get weight(): number {

@@ -5,7 +5,7 @@
 
 import { Relabeler } from '../../collect/scrape/index.ts';
 import type { RemoteWriteConfig } from '../../formats/remote/index.ts';
-import type { Pace } from '../../lib/base/index.ts';
+import { atOnce, inSlices, type Pace } from '../../lib/base/index.ts';
 import {
   HistogramColumn,
   histogramAt,
@@ -18,6 +18,7 @@ import {
 import { type ExemplarSeries, IdTable, type NewSeries, type SampleParts } from '../../storage/tsdb/index.ts';
 import type { RemoteStorageSettings } from '../settings.ts';
 import { Chunk, type Counts, noCounts, wordsOf } from './chunk.ts';
+import { ClassicHistograms } from './classic_histograms.ts';
 import type { Range } from './position.ts';
 import { droppedSeries, type Rewrite, SeriesTable } from './series_table.ts';
 
@@ -37,6 +38,7 @@ export class ChunkBuilder {
   readonly #isVersion2: boolean;
   readonly #activeSeries: () => number;
   readonly #onDropped: OnDropped;
+  readonly #classic: ClassicHistograms | undefined;
   #table: SeriesTable;
   /** For each shard, the table's series by WAL ID. */
   readonly #known = new Map<number, IdTable>();
@@ -52,6 +54,9 @@ export class ChunkBuilder {
     this.#config = config;
     this.#rewrite = rewriter(config, labels);
     this.#isVersion2 = config.protobufMessage !== 'prometheus.WriteRequest';
+    this.#classic = config.convertNhcbToClassic
+      ? new ClassicHistograms(this.#isVersion2 || config.sendNativeHistograms)
+      : undefined;
     this.#activeSeries = activeSeries;
     this.#onDropped = onDropped;
     this.#table = new SeriesTable(this.#rewrite);
@@ -92,7 +97,7 @@ export class ChunkBuilder {
     if (picked !== undefined)
       chunk.histograms = PackedHistograms.concat([picked, chunk.count - picks.length]);
     this.#reportDropped();
-    return chunk;
+    return this.#classic === undefined ? chunk : atOnce(this.#classic.convert(chunk));
   }
 
   /** Sorts by time, so that the position can advance within the chunk. */
@@ -125,7 +130,7 @@ export class ChunkBuilder {
       if (series[i] !== droppedSeries) this.#place(chunk, series[i] as number, columns, own, places);
       if (pace.due) await pace.pause();
     }
-    return chunk;
+    return this.#classic === undefined ? chunk : inSlices(this.#classic.convert(chunk), pace);
   }
 
   #place(
@@ -200,7 +205,7 @@ export class ChunkBuilder {
       if (series < 0) this.#relabeledAway.samples++;
       return series >= 0;
     }
-    if (!this.#isVersion2 && !this.#config.sendNativeHistograms) return false;
+    if (!this.#isVersion2 && !this.#config.sendNativeHistograms && this.#classic === undefined) return false;
     if (series < 0) this.#relabeledAway.histograms++;
     else if (this.#takesHistogram(histograms, i)) return true;
     else this.#onDropped('nhcb_in_rw1_not_supported', { ...noCounts(), histograms: 1 });
@@ -208,7 +213,7 @@ export class ChunkBuilder {
   }
 
   #takesHistogram(histograms: Chunk['histograms'], i: number): boolean {
-    if (this.#isVersion2) return true;
+    if (this.#isVersion2 || this.#classic !== undefined) return true;
     return (
       this.#config.sendNativeHistograms && !histogramAt(histograms, i, rowBuilder)?.layout.usesCustomBuckets
     );
@@ -228,6 +233,7 @@ export class ChunkBuilder {
     if (this.#table.seriesCount >= 2 * active) {
       this.#table = new SeriesTable(this.#rewrite);
       this.#known.clear();
+      this.#classic?.forgetEnded();
     }
     this.#renewAt = Math.max(tableSeriesMin, 2 * active);
   }

@@ -1,7 +1,7 @@
 /** Label sets as they are sent: with external labels, relabeled, and with each label pair encoded once. */
 
 import { ProtoWriter } from '../../formats/remote/index.ts';
-import { type Labels, metricNameLabel } from '../../lib/model/index.ts';
+import { Labels, metricNameLabel } from '../../lib/model/index.ts';
 
 /** In place of a series that `write_relabel_configs` drop. */
 export const droppedSeries = -2;
@@ -29,7 +29,11 @@ export class SeriesTable {
 
   add(labels: Labels): number {
     this.seriesCount++;
-    const flat = this.#rewrite(labels)?.flat ?? [];
+    return this.addRewritten(this.#rewrite(labels) ?? Labels.empty);
+  }
+
+  /** For labels that are derived from those of a series in the table. */
+  addRewritten({ flat }: Labels): number {
     if (flat.length === 0) return droppedSeries;
     const at = this.#length;
     const count = flat.length / 2;
@@ -57,6 +61,13 @@ export class SeriesTable {
       if (this.names[pair] === name) return this.values[pair] as string;
     }
     return '';
+  }
+
+  labels(series: number): Labels {
+    const pairs = this.series.subarray(series + 2, series + 2 + (this.series[series + 1] as number));
+    return Labels.fromSortedFlat(
+      [...pairs].flatMap((pair) => [this.names[pair] as string, this.values[pair] as string]),
+    );
   }
 
   #pair(name: string, value: string): number {

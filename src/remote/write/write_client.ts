@@ -90,6 +90,7 @@ export class WriteClient {
         const startMs = this.#clock.monotonicMs();
         let outcome = await this.#attempt(protocol, body, attempt);
         attempts.onDuration?.((this.#clock.monotonicMs() - startMs) / 1000);
+        if (protocol === 2 && this.#config.failedRequestLogging) await this.#logIfFailed(body, outcome);
         if ('status' in outcome) {
           if (!isUnconfirmed(outcome) || unconfirmedLeft-- <= 0) return outcome;
           outcome = { reason: unconfirmedReason };
@@ -155,6 +156,19 @@ export class WriteClient {
     const isRetried = status >= 500 || (status === 429 && queueConfig.retryOnHttp429) || isExpired;
     if (!isRetried) return response;
     return { reason: responseError(response), retryAfterMs: retryAfterMs(result, this.#clock.nowMs()) };
+  }
+
+  async #logIfFailed(body: Uint8Array, outcome: FinalResponse | { readonly reason: string }): Promise<void> {
+    let err = unconfirmedReason;
+    if ('reason' in outcome) err = outcome.reason;
+    else if (!isSuccess(outcome)) err = responseError(outcome);
+    else if (!isUnconfirmed(outcome)) return;
+    const { requestJson } = await import('./request_json.ts');
+    // The body is decoded only if the log level lets the line through.
+    this.#log.debug(
+      { req: { toJSON: () => requestJson(body) }, err },
+      'Failed to send remote write v2 request',
+    );
   }
 
   #noteFailure(reason: string): void {

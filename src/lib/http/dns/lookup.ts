@@ -32,7 +32,7 @@ const systemFiles: ResolverFiles = {
 };
 
 /** `isAbandoned` tells whether the caller has stopped waiting. */
-type Lookup = (...words: [...Parameters<LookupFunction>, isAbandoned?: () => boolean]) => void;
+export type Lookup = (...words: [...Parameters<LookupFunction>, isAbandoned?: () => boolean]) => void;
 
 /** Falls back to the system resolver only if that may have other sources, or when there is no resolv.conf. */
 export function createLookup(
