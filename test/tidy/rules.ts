@@ -196,7 +196,7 @@ export function checkIndexes(files: readonly SourceFile[]): Finding[] {
       ({ path, onlyReexports }) =>
         (path === `${moduleOf(path)}/index.ts` || extraEntryPoints.includes(path)) && !onlyReexports,
     )
-    .map((file) => ({ path: file.path, line: 1, message: 'a door of a room holds re-exports only' }));
+    .map((file) => ({ path: file.path, line: 1, message: 'the index.ts of a module may only re-export' }));
 }
 
 /** Every product file is imported by something or is an entry; tests and benches are entries. */
