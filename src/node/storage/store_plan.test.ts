@@ -67,11 +67,6 @@ test('the halves of split shards go to idle workers', () => {
   assert.deepEqual(planStores(layout, 4, [5, 5, 5, 5])?.workersUsed, [2, 4]);
 });
 
-test('no store is filled beyond what its head can replay', () => {
-  const series = Array.from({ length: 12 }, () => 750_000);
-  assert.equal(planStores({ shards: 12, stores: 3, workers: 2 }, 2, series), undefined);
-});
-
 test('without a large target a plan never adds to the busiest worker, and peers can find every shard', () => {
   const count = fc.integer({ min: 1, max: 6 });
   const loads = fc.array(fc.oneof(fc.constant(0), fc.nat(150_000)), { minLength: 1, maxLength: 20 });

@@ -3,8 +3,6 @@ import { type StoreLayout, storeOfShard } from '../../storage/shards/index.ts';
 
 /** Unless it puts an idle worker to use, a plan must relieve the busiest worker by both of these. */
 const gainMin = { share: 0.2, series: 50_000 } as const;
-/** Leaves room below a head's capacity, because the recorded load may be out of date. */
-const storeSeriesMax = 3_000_000;
 /** A shard with more than this multiple of the median shard's series holds a large target. */
 const usualMediansMax = 3;
 /** Scraping this many series needs a whole worker. */
@@ -35,7 +33,7 @@ export function planStores(
 ): StorePlan | undefined {
   if (workers < 2) return undefined;
   const storeOf = series.map((_, shard) => storeOfShard(shard, layout));
-  const draft: Draft = { storeOf: [...storeOf], stores: Math.max(layout.stores, workers), workers, series };
+  const draft: Draft = { storeOf: [...storeOf], stores: Math.max(layout.stores, workers), workers };
   const shards = [...series.keys()];
   const { usual, excess } = weightsOf(series);
   const moves = [
@@ -77,12 +75,11 @@ interface Draft {
   readonly storeOf: number[];
   readonly stores: number;
   readonly workers: number;
-  readonly series: readonly number[];
 }
 
 /** Repeatedly gives the lightest worker the shard that lowers the variance of the workers' weights the most. */
 function balance(draft: Draft, weights: readonly number[], movable: Set<number>): StoreMove[] {
-  const { storeOf, stores, workers, series } = draft;
+  const { storeOf, stores, workers } = draft;
   const moves: StoreMove[] = [];
   for (;;) {
     const ofWorker = totals(storeOf, weights, workers);
@@ -91,13 +88,12 @@ function balance(draft: Draft, weights: readonly number[], movable: Set<number>)
       ofWorker[store % workers] === least ? weight : Number.POSITIVE_INFINITY,
     );
     const to = candidates.indexOf(Math.min(...candidates));
-    const room = storeSeriesMax - (totals(storeOf, series, stores)[to] ?? 0);
     let best: StoreMove | undefined;
     let bestGain = 0;
     for (const shard of movable) {
       const [from, weight] = [storeOf[shard] ?? 0, weights[shard] ?? 0];
       const gain = weight * ((ofWorker[from % workers] ?? 0) - least - weight);
-      if (gain > bestGain && (series[shard] ?? 0) <= room) [best, bestGain] = [{ shard, from, to }, gain];
+      if (gain > bestGain) [best, bestGain] = [{ shard, from, to }, gain];
     }
     if (best === undefined) return moves;
     moves.push(best);
