@@ -58,7 +58,13 @@ groups:
           summary: Torchring runs on two nodes, and loses its quorum if either crashes.
           runbook: docs/troubleshoot/nodes.md#only-two-nodes-are-running
       - alert: TorchringReplicasOutOfSync
-        expr: sum by (job) (torchring_replication_late_replicas) > 0
+        # A join or a drain keeps every shard fully replicated, and may take hours. It alerts only if no data moves.
+        expr: |
+          sum by (job) (torchring_replication_late_replicas) > 0
+          unless (
+            sum by (job) (torchring_replication_late_replicas) == sum by (job) (torchring_replication_balancing_replicas)
+            and sum by (job) (increase(torchring_replication_sync_bytes_total[10m])) > 0
+          )
         for: 30m
         labels: { severity: warning }
         annotations:
@@ -111,7 +117,7 @@ groups:
           summary: Node {{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit.
           runbook: docs/troubleshoot/samples.md#memory-is-short
       - alert: TorchringNeedsNodes
-        expr: max by (job) (torchring_cluster_nodes_needed) > max by (job) (torchring_cluster_members{state="alive"})
+        expr: max by (job) (torchring_cluster_nodes_needed) > max by (job) (torchring_cluster_data_nodes)
         for: 1h
         labels: { severity: warning }
         annotations:

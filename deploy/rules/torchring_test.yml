@@ -111,6 +111,32 @@ tests:
               summary: "Shard replicas that are not in sync: 5."
               runbook: docs/troubleshoot/nodes.md#replicas-are-out-of-sync
 
+  - name: a long join alerts only after it has stalled, or when a shard lacks a replica meanwhile
+    input_series:
+      - series: torchring_replication_late_replicas{job="torchring", instance="a"}
+        values: 3x120 4x40 3x80
+      - series: torchring_replication_balancing_replicas{job="torchring", instance="a"}
+        values: 3x240
+      - series: torchring_replication_sync_bytes_total{job="torchring", instance="a", kind="blocks"}
+        values: 0+1000x180 180000x60
+    alert_rule_test:
+      - { eval_time: 120m, alertname: TorchringReplicasOutOfSync }
+      - eval_time: 155m
+        alertname: TorchringReplicasOutOfSync
+        exp_alerts:
+          - exp_labels: { job: torchring, severity: warning }
+            exp_annotations:
+              summary: "Shard replicas that are not in sync: 4."
+              runbook: docs/troubleshoot/nodes.md#replicas-are-out-of-sync
+      - { eval_time: 200m, alertname: TorchringReplicasOutOfSync }
+      - eval_time: 230m
+        alertname: TorchringReplicasOutOfSync
+        exp_alerts:
+          - exp_labels: { job: torchring, severity: warning }
+            exp_annotations:
+              summary: "Shard replicas that are not in sync: 3."
+              runbook: docs/troubleshoot/nodes.md#replicas-are-out-of-sync
+
   - name: an error names its node
     input_series:
       - series: torchring_node_problem{job="torchring", instance="a", code="disk_full", severity="error"}
@@ -229,7 +255,10 @@ tests:
         values: 3x69 4x70
       - series: torchring_cluster_nodes_needed{job="torchring", instance="b"}
         values: NaN+0x140
+      # The fourth member is a witness.
       - series: torchring_cluster_members{job="torchring", instance="a", state="alive"}
+        values: 4x140
+      - series: torchring_cluster_data_nodes{job="torchring", instance="a"}
         values: 3x140
     alert_rule_test:
       - { eval_time: 129m, alertname: TorchringNeedsNodes }

@@ -4,6 +4,7 @@ import { Counter, Gauge, type Registry } from '../lib/base/index.ts';
 /** Where the gauges read from at scrape time. */
 export interface ClusterReadings {
   memberCounts(): Readonly<Partial<Record<string, number>>>;
+  dataNodes(): number;
   term(): number;
   isLeader(): boolean;
   hasLeader(): boolean;
@@ -41,6 +42,7 @@ export function clusterMetrics(registry: Registry, read: ClusterReadings): Clust
       for (const [state, count] of Object.entries(read.memberCounts())) this.set({ state }, count ?? 0);
     },
   });
+  gauge('torchring_cluster_data_nodes', 'Members that are alive and are no witnesses.', read.dataNodes);
   gauge('torchring_raft_term', 'Current Raft term.', read.term);
   gauge('torchring_raft_is_leader', 'Whether this node is the Raft leader.', () => Number(read.isLeader()));
   gauge('torchring_raft_has_leader', 'Whether this node is in contact with a Raft leader.', () =>

@@ -184,6 +184,9 @@ export class Startup {
     const { nodeId } = this.#options;
     return {
       memberCounts: () => this.#parts?.members.counts() ?? {},
+      dataNodes: () =>
+        this.#parts?.members.all().filter(({ state, meta }) => state === 'alive' && meta.role === 'node')
+          .length ?? 0,
       term: () => this.#parts?.raft.term() ?? 0,
       isLeader: () => this.#parts?.raft.isLeader() === true,
       lacksQuorum: () => this.#parts?.raft.lacksQuorum === true,

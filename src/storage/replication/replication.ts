@@ -1,6 +1,6 @@
 /** Starts a worker's ShardActors, tells them of the cluster and the time, and connects them to the other nodes. */
 
-import type { ShardTable } from '../../cluster/index.ts';
+import { isBalancingTo, type ShardTable } from '../../cluster/index.ts';
 import { Counter, Gauge, type Registry, type Timer } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
@@ -67,6 +67,13 @@ export class Replication {
     const isOut = ({ state, follower }: Followed): boolean => !isInSync(state, follower);
     const countOut = (): number => this.#followed().filter(isOut).length;
     gauge('torchring_replication_late_replicas', 'Replicas of owned shards that are not in sync.', countOut);
+    const isBalancing = ({ follower }: Followed): boolean =>
+      isBalancingTo(view.table.shards[follower.shard], follower.node);
+    gauge(
+      'torchring_replication_balancing_replicas',
+      'Replicas of owned shards that are not in sync yet, and will replace one that is.',
+      () => this.#followed().filter((one) => isOut(one) && isBalancing(one)).length,
+    );
     const actorDeps = {
       view,
       log: deps.log,

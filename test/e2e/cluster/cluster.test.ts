@@ -110,6 +110,7 @@ test('when one of two nodes with a witness dies, the other has a quorum and take
       'that the witness votes',
       (view) => view.controlGroup?.voters.includes(witness.name) === true,
     );
+    assert.equal(await first.metric('torchring_cluster_data_nodes'), 2);
     await second.kill();
     const after = await seen(
       first,

@@ -38,6 +38,13 @@ scenario(
     );
     for (const [shard, entry] of cluster.table.shards.entries())
       if (entry.replicas.includes(added.id)) assert.equal(entry.owner, before[shard]?.owner);
+    await cluster.pause(500);
+    const total = async (name: string): Promise<number> =>
+      (await Promise.all(cluster.nodes.map((node) => node.counted(name)))).reduce((a, b) => a + b);
+    const [late, balancing] = await Promise.all(
+      ['late', 'balancing'].map((kind) => total(`torchring_replication_${kind}_replicas`)),
+    );
+    assert.ok(late !== 0 && late === balancing, `${balancing} of ${late} replicas count as balancing`);
     await cluster.whole();
     await cluster.pause(2_000);
     assert.equal(mostAtOnce(), 1);
