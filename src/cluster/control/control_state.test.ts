@@ -90,7 +90,7 @@ const commands: fc.Arbitrary<ControlCommand> = fc.oneof(
 
 const ids = (...members: string[]): MemberFacts[] => members.map(factsOfId);
 const present = (...members: string[]): RingMember[] =>
-  members.map((id) => ({ id, zone: '', standing: 'present' }));
+  members.map((id) => ({ id, zone: '', availability: 'present' }));
 
 test('a command reads back as it was written', () => {
   fc.assert(
@@ -157,7 +157,7 @@ test('a completed handoff removes the former owner from the entry, never the own
   const state = new ControlState();
   const first = computeTable(emptyTable(1), present('a'), 1);
   state.apply({ kind: 'setTable', table: first, members: ids('a') });
-  const second = computeTable(first, [{ id: 'a', zone: '', standing: 'lost' }, ...present('b')], 1);
+  const second = computeTable(first, [{ id: 'a', zone: '', availability: 'lost' }, ...present('b')], 1);
   state.apply({ kind: 'setTable', table: second, members: ids('a', 'b') });
   assert.deepEqual(state.table?.shards[0], singleEntry('b', 2, ['a']));
   assert.deepEqual(state.apply({ kind: 'holderDone', shard: 0, epoch: 2, nodeId: 'b' }), []);
@@ -236,7 +236,7 @@ test('a draining member is drained when the table names it nowhere, and not befo
   assert.equal(group.statuses, 'a draining, b active');
   const [before, members] = [group.state.table, ids('a', 'b')];
   assert.ok(before !== undefined);
-  const table = computeTable(before, [{ id: 'a', zone: '', standing: 'leaving' }, ...present('b')], 1);
+  const table = computeTable(before, [{ id: 'a', zone: '', availability: 'leaving' }, ...present('b')], 1);
   assert.deepEqual(group.state.apply({ kind: 'setTable', table, members }), ['table']);
   const held = [...table.shards.keys()].filter(
     (shard) => table.shards[shard]?.holders.includes('a') === true,

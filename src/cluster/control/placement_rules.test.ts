@@ -19,7 +19,7 @@ class Group {
 
   constructor(...ids: string[]) {
     const members = ids.map(factsOfId);
-    const ring = ids.map((id) => ({ id, zone: '', standing: 'present' as const }));
+    const ring = ids.map((id) => ({ id, zone: '', availability: 'present' as const }));
     this.state.apply({ kind: 'setTable', table: computeTable(emptyTable(4), ring, 1), members });
   }
 
@@ -75,7 +75,7 @@ test('nobody waits for a member that is forgotten', () => {
   const group = new Group('a', 'b', 'c');
   const table = computeTable(
     group.state.table ?? emptyTable(4),
-    ['a', 'b', 'c'].map((id) => ({ id, zone: '', standing: id === 'c' ? 'lost' : 'present' })),
+    ['a', 'b', 'c'].map((id) => ({ id, zone: '', availability: id === 'c' ? 'lost' : 'present' })),
     1,
   );
   group.state.apply({ kind: 'setTable', table, members: [] });

@@ -97,7 +97,7 @@ export class ReliefSchedule {
       return { donors: [] };
     }
     const hosts = new Set(table.shards.flatMap(({ replicas }) => replicas));
-    const involved = members.filter(({ id, standing }) => hosts.has(id) || standing === 'present');
+    const involved = members.filter(({ id, availability }) => hosts.has(id) || availability === 'present');
     this.#watchMembers(involved, hosts, inputs);
     if (reports.size > 0 && this.#awaitsFirstReports) {
       this.#awaitsFirstReports = false;
@@ -105,8 +105,8 @@ export class ReliefSchedule {
     }
     const crowded = this.#watchSizes(inputs);
     if (crowded.length === 0) this.#due.delete('crowded');
-    const isSteady = ({ id, standing, isFull, isStopping }: RingMember): boolean =>
-      (standing !== 'expected' || isFull === true) &&
+    const isSteady = ({ id, availability, isFull, isStopping }: RingMember): boolean =>
+      (availability !== 'expected' || isFull === true) &&
       isStopping !== true &&
       (reports.size === 0 || reports.get(id)?.shardCount === table.shards.length);
     this.#offered = undefined;
@@ -133,9 +133,9 @@ export class ReliefSchedule {
   ): void {
     const before = this.#members;
     const now = new Map(
-      involved.map(({ id, zone, standing }) => [
+      involved.map(({ id, zone, availability }) => [
         id,
-        [table.shards.length, zone, standing === 'leaving'].join(),
+        [table.shards.length, zone, availability === 'leaving'].join(),
       ]),
     );
     this.#members = now;

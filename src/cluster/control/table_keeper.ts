@@ -5,7 +5,7 @@
 import type { Steps } from '../../lib/base/index.ts';
 import { emptyTable, newReplicas, type ShardTable } from '../ring/shard_table.ts';
 import { type SizeReports, sizesOf } from '../ring/size_reports.ts';
-import { hasTemporaryOwner, type RingMember, rebased, type Standing, tableSteps } from '../ring/table.ts';
+import { type Availability, hasTemporaryOwner, type RingMember, rebased, tableSteps } from '../ring/table.ts';
 import type { ControlCommand } from './commands.ts';
 import { type ControlMember, type MemberFacts, withFacts } from './members.ts';
 import { noRelief, type PendingRelief } from './pending_relief.ts';
@@ -184,7 +184,7 @@ export class TableKeeper {
     if (isQuiet) return undefined;
     const known = withFacts(state.members, this.#alive);
     const members = this.#ringMembers(known, state.table);
-    if (!members.some(({ standing }) => standing === 'present')) return undefined;
+    if (!members.some(({ availability }) => availability === 'present')) return undefined;
     if (!this.#isTime(state.table === undefined, voters) && !this.#hasReturnedWithData(state.table))
       return undefined;
     const previous = state.table ?? emptyTable(this.#firstShards());
@@ -231,7 +231,9 @@ export class TableKeeper {
 
   *#compute(previous: ShardTable, members: readonly RingMember[]): Steps<ShardTable> {
     const reports = this.#reports;
-    const staying = members.filter(({ standing }) => standing === 'present' || standing === 'expected');
+    const staying = members.filter(
+      ({ availability }) => availability === 'present' || availability === 'expected',
+    );
     const sizes = sizesOf(
       reports,
       previous,
@@ -258,8 +260,8 @@ export class TableKeeper {
   }
 
   /** Whether the member is new, and may be too small for the replicas that a typical node would get. */
-  #awaitsReport({ id, standing }: RingMember, table: ShardTable | undefined): boolean {
-    const isUnknown = standing === 'present' && this.#reports.size > 0 && !this.#reports.has(id);
+  #awaitsReport({ id, availability }: RingMember, table: ShardTable | undefined): boolean {
+    const isUnknown = availability === 'present' && this.#reports.size > 0 && !this.#reports.has(id);
     if (!isUnknown || table?.shards.some(({ replicas }) => replicas.includes(id)) !== false) {
       this.#unreportedSince.delete(id);
       return false;
@@ -335,7 +337,7 @@ export class TableKeeper {
         (member): RingMember => ({
           id: member.id,
           zone: member.zone,
-          standing: this.#hasLossToReport(member, table) ? 'expected' : this.#standing(member),
+          availability: this.#hasLossToReport(member, table) ? 'expected' : this.#availability(member),
           isStopping: stopping.has(member.id),
           lacksState: this.#lacksState(member.id),
           isFull: this.#isShortOfSpace(member.id),
@@ -344,12 +346,12 @@ export class TableKeeper {
       )
       .map(
         (member): RingMember =>
-          this.#awaitsReport(member, table) ? { ...member, standing: 'expected' } : member,
+          this.#awaitsReport(member, table) ? { ...member, availability: 'expected' } : member,
       );
-    if (ring.some(({ standing }) => standing === 'present')) return ring;
+    if (ring.some(({ availability }) => availability === 'present')) return ring;
     // Draining members keep their shards if no other node can take them.
     return ring.map((member) =>
-      member.standing === 'leaving' ? { ...member, standing: 'present' } : member,
+      member.availability === 'leaving' ? { ...member, availability: 'present' } : member,
     );
   }
 
@@ -359,7 +361,7 @@ export class TableKeeper {
     return nodes.some((node) => node.id === id && node.isDiskFull) && nodes.some((node) => !node.isDiskFull);
   }
 
-  #standing({ id, status }: ControlMember): Standing {
+  #availability({ id, status }: ControlMember): Availability {
     if (this.#works(id)) {
       this.#downSince.delete(id);
       // A node with a full disk keeps its replicas, until a relief finds room for them.

@@ -4,7 +4,8 @@ import { provisionalTable } from './provisional.ts';
 import { dataNodes, emptyTable, type ShardEntry, sampleEpoch, singleEntry } from './shard_table.ts';
 import { computeTable, type RingMember } from './table.ts';
 
-const present = (...ids: string[]): RingMember[] => ids.map((id) => ({ id, zone: '', standing: 'present' }));
+const present = (...ids: string[]): RingMember[] =>
+  ids.map((id) => ({ id, zone: '', availability: 'present' }));
 
 test('a side of a partition takes over the unreachable shards, and keeps its own', () => {
   const committed = computeTable(emptyTable(128), present('a', 'b', 'c', 'd', 'e'), 1);

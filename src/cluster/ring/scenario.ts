@@ -105,8 +105,8 @@ export class Scenario {
     const { table, nodes, copies } = this.facts;
     const others = [...this.#uses.keys()].filter((id) => !this.ids.includes(id));
     const members = [
-      ...nodes.map((node) => ({ ...node, standing: 'present' as const })),
-      ...others.map((id) => ({ id, zone: '', standing: 'leaving' as const })),
+      ...nodes.map((node) => ({ ...node, availability: 'present' as const })),
+      ...others.map((id) => ({ id, zone: '', availability: 'leaving' as const })),
     ];
     const shards = table.shards.map((entry) => ({ ...entry, inSync: entry.replicas, holders: [] }));
     const next = yield* tableSteps({ ...table, shards }, members, copies, { sizes: this.sizes, ...relief });

@@ -3,24 +3,24 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { preferenceOrder } from './preference.ts';
 import { dataNodes, emptyTable, type ShardEntry, type ShardTable } from './shard_table.ts';
-import { computeTable, type RingMember, type Standing } from './table.ts';
+import { type Availability, computeTable, type RingMember } from './table.ts';
 
 const shards = 128;
 const loadMax = (slots: number, members: number): number => Math.ceil((slots * 11) / (members * 10));
 const names = (count: number): string[] => Array.from({ length: count }, (_, i) => `node-${i + 1}`);
 
 /**
- * `count` members, spread over `zones` zones in turn (0: no zones). All are present, unless `standings` says
+ * `count` members, spread over `zones` zones in turn (0: no zones). All are present, unless `availabilities` says
  * otherwise.
  */
 function ring(
   count: number,
-  { zones = 0, ...standings }: { zones?: number; [id: string]: unknown } = {},
+  { zones = 0, ...availabilities }: { zones?: number; [id: string]: unknown } = {},
 ): RingMember[] {
   return names(count).map((id, i) => ({
     id,
     zone: zones === 0 ? '' : `zone-${i % zones}`,
-    standing: (standings[id] as Standing | undefined) ?? 'present',
+    availability: (availabilities[id] as Availability | undefined) ?? 'present',
   }));
 }
 
@@ -51,7 +51,7 @@ function loads(lists: readonly (readonly string[])[]): Map<string, number> {
 }
 
 function assertBalanced(table: ShardTable, members: readonly RingMember[], copies: number): void {
-  const present = members.filter(({ standing }) => standing === 'present').map(({ id }) => id);
+  const present = members.filter(({ availability }) => availability === 'present').map(({ id }) => id);
   const each = Math.min(copies, present.length);
   for (const { owner, replicas } of table.shards) {
     assert.equal(replicas.length, each);
@@ -154,7 +154,7 @@ test('no node exceeds ceil(1.1 × the mean) with 1 to 50 nodes, whatever the ear
       for (const there of history) {
         const members = ring(50).map((member, i) => ({
           ...member,
-          standing: there.includes(i + 1) ? ('present' as const) : ('lost' as const),
+          availability: there.includes(i + 1) ? ('present' as const) : ('lost' as const),
         }));
         table = settled(computeTable(table, members, copies), members, copies);
         assertBalanced(table, members, copies);
@@ -227,8 +227,8 @@ test('in a new cluster of three nodes, each replicates to one other', () => {
 test("with one replica only a dead node's shards move, at once, and it gets them back when it returns", () => {
   for (let count = 2; count <= 50; count++) {
     const before = bootstrapped(ring(count), 1);
-    for (const standing of ['expected', 'lost']) {
-      const without = computeTable(before, ring(count, { 'node-1': standing }), 1);
+    for (const availability of ['expected', 'lost']) {
+      const without = computeTable(before, ring(count, { 'node-1': availability }), 1);
       for (const [shard, { owner, epoch, holders }] of without.shards.entries()) {
         const had = before.shards[shard];
         assert.notEqual(owner, 'node-1');
@@ -412,10 +412,17 @@ test('the pending handoffs of a node that is no longer a member are dropped', ()
   assert.equal(forgotten.version, dead.version + 1);
 });
 
-const standings = fc.constantFrom<Standing>('present', 'present', 'present', 'leaving', 'expected', 'lost');
+const availabilities = fc.constantFrom<Availability>(
+  'present',
+  'present',
+  'present',
+  'leaving',
+  'expected',
+  'lost',
+);
 const histories = fc.array(
   fc.record({
-    members: fc.array(standings, { minLength: 2, maxLength: 12 }),
+    members: fc.array(availabilities, { minLength: 2, maxLength: 12 }),
     /** Which replicas catch up before the next change: one bit per shard. */
     caughtUp: fc.bigInt({ min: 0n, max: (1n << 32n) - 1n }),
   }),
@@ -435,7 +442,7 @@ test('after any changes, the table lists the nodes with the acknowledged writes,
         // The first member is always present.
         const members = ring(12, { zones }).map((member, i) => ({
           ...member,
-          standing: i === 0 ? 'present' : (drawn[i] ?? 'lost'),
+          availability: i === 0 ? 'present' : (drawn[i] ?? 'lost'),
         }));
         const next = computeTable(table, members, copies);
         assertSound(table, next, members, copies);
@@ -464,7 +471,7 @@ function assertComesToRest(table: ShardTable, members: readonly RingMember[], co
 
 const isThere = (members: readonly RingMember[], id: string): boolean =>
   members.some(
-    (member) => member.id === id && (member.standing === 'present' || member.standing === 'leaving'),
+    (member) => member.id === id && (member.availability === 'present' || member.availability === 'leaving'),
   );
 
 function assertSound(
@@ -473,7 +480,7 @@ function assertSound(
   members: readonly RingMember[],
   copies: number,
 ): void {
-  const present = members.filter(({ standing }) => standing === 'present').length;
+  const present = members.filter(({ availability }) => availability === 'present').length;
   for (const [shard, entry] of after.shards.entries()) {
     const had = before.shards[shard];
     const { owner, epoch, replicas, inSync, holders } = entry;

@@ -10,13 +10,13 @@ import { equalSizes, type Sizes } from './sizes.ts';
  * `present`: may have shards. `leaving`: is up, and gives its shards away. `expected`: is down, keeps its replicas
  * until it is back, and owns nothing. `lost`: is down and replaced, but may still return with data.
  */
-export type Standing = 'present' | 'leaving' | 'expected' | 'lost';
+export type Availability = 'present' | 'leaving' | 'expected' | 'lost';
 
 export interface RingMember {
   readonly id: string;
   /** Empty if no zone is configured. The member then counts as its own zone. */
   readonly zone: string;
-  readonly standing: Standing;
+  readonly availability: Availability;
   /** It keeps its replicas, and owns only the shards that no other in-sync replica can. */
   readonly isStopping?: boolean;
   /** It may have an empty disk that it has not reported yet. */
@@ -126,30 +126,30 @@ class Ring {
   readonly draining: ReadonlySet<string>;
   readonly zoneOf: ReadonlyMap<string, string>;
   readonly withoutState: ReadonlySet<string>;
-  readonly #standings: ReadonlyMap<string, Standing>;
+  readonly #availabilities: ReadonlyMap<string, Availability>;
   readonly #stopping: ReadonlySet<string>;
 
   constructor(members: readonly RingMember[]) {
     const sorted = members.toSorted((a, b) => (a.id < b.id ? -1 : 1));
-    this.#standings = new Map(sorted.map(({ id, standing }) => [id, standing]));
+    this.#availabilities = new Map(sorted.map(({ id, availability }) => [id, availability]));
     this.#stopping = new Set(sorted.filter(({ isStopping }) => isStopping).map(({ id }) => id));
     this.withoutState = new Set(sorted.filter(({ lacksState }) => lacksState).map(({ id }) => id));
-    this.present = [...this.#standings.keys()].filter((id) => this.is(id, 'present'));
+    this.present = [...this.#availabilities.keys()].filter((id) => this.is(id, 'present'));
     this.full = sorted
-      .filter(({ isFull, standing }) => isFull && standing === 'expected')
+      .filter(({ isFull, availability }) => isFull && availability === 'expected')
       .map(({ id }) => id);
     this.draining = new Set(
-      sorted.flatMap(({ id, isDraining, standing }) =>
-        (isDraining && standing === 'lost') || standing === 'leaving' ? id : [],
+      sorted.flatMap(({ id, isDraining, availability }) =>
+        (isDraining && availability === 'lost') || availability === 'leaving' ? id : [],
       ),
     );
     // The slash keeps zone names distinct from node IDs, which have none.
     this.zoneOf = new Map(sorted.map(({ id, zone }) => [id, zone === '' ? id : `/${zone}`]));
   }
 
-  is(id: string, ...standings: readonly Standing[]): boolean {
-    const standing = this.#standings.get(id);
-    return standing !== undefined && standings.includes(standing);
+  is(id: string, ...availabilities: readonly Availability[]): boolean {
+    const availability = this.#availabilities.get(id);
+    return availability !== undefined && availabilities.includes(availability);
   }
 
   isStopping(id: string): boolean {
@@ -163,7 +163,7 @@ class Ring {
   }
 
   knows(id: string): boolean {
-    return this.#standings.has(id);
+    return this.#availabilities.has(id);
   }
 }
 

@@ -24,7 +24,7 @@ import {
   type MetadataLine,
   SampleNumber,
 } from './exposition/sink.ts';
-import type { StandingExposition } from './exposition/standing.ts';
+import type { ExpositionTemplate } from './exposition/template.ts';
 import { limitedHistogram, schemaOfFactor, zeroHistogram } from './histogram_limits.ts';
 import type { MetadataStore } from './metadata.ts';
 import type { SampleLabeler } from './sample_labels.ts';
@@ -141,7 +141,7 @@ export class ScrapeCollector implements ExpositionSink {
   }
 
   /** Fast path for a body that differs from the last one only in its values. Otherwise returns false and adds nothing. */
-  repeat(last: StandingExposition, body: Uint8Array): boolean {
+  repeat(last: ExpositionTemplate, body: Uint8Array): boolean {
     this.#batches.repeat(last.kept, this.#timestampMs);
     if (!last.read(body, this.#batches.values)) {
       this.#batches.restart();
@@ -225,27 +225,27 @@ export class ScrapeCollector implements ExpositionSink {
       if (this.#isLastDefinedKept) this.#limited++;
       return;
     }
-    const standing = this.#cache.touch(entry);
+    const sighting = this.#cache.touch(entry);
     const series = this.#cache.seriesOf(entry);
     if (series < 0) return;
     this.counts.kept++;
     const isExplicit = this.#isExplicit(numbers);
-    if (standing === 'repeated' && !isExplicit) {
+    if (sighting === 'repeated' && !isExplicit) {
       this.counts.duplicates++;
       return;
     }
     this.#limited++;
     if (this.isOverSampleLimit) {
-      this.#cache.reject(entry, standing);
+      this.#cache.reject(entry, sighting);
       return;
     }
     const timestampMs = isExplicit ? (numbers[SampleNumber.timestampMs] as number) : this.#timestampMs;
     if (timestampMs > this.#timestampMsMax || timestampMs < this.#oldestMs) {
-      this.#cache.reject(entry, standing);
+      this.#cache.reject(entry, sighting);
       this.counts.outOfBounds++;
       return;
     }
-    const place = this.#take(series, standing === 'new', isExplicit, timestampMs);
+    const place = this.#take(series, sighting === 'new', isExplicit, timestampMs);
     const batches = this.#batches;
     if ((numbers[SampleNumber.startTimeMs] as number) !== 0) {
       if (this.#isStart(series, numbers, timestampMs)) {
@@ -254,7 +254,7 @@ export class ScrapeCollector implements ExpositionSink {
       this.#cache.setNewestMs(series, timestampMs);
     }
     this.#cache.setHistogram(series, false);
-    if (isExplicit && standing === 'new') this.#noteUnconfirmed(entry);
+    if (isExplicit && sighting === 'new') this.#noteUnconfirmed(entry);
     const at = batches.add(place, timestampMs);
     const value = numbers[SampleNumber.value] as number;
     // biome-ignore lint/suspicious/noSelfCompare: the NaN test without a call
@@ -267,30 +267,30 @@ export class ScrapeCollector implements ExpositionSink {
     this.counts.scraped++;
     this.#lastPlace = -1;
     if (entry === uncached) return;
-    const standing = this.#cache.touch(entry);
+    const sighting = this.#cache.touch(entry);
     const series = this.#cache.seriesOf(entry);
     const { nativeHistogramBucketLimit, nativeHistogramMinBucketFactor } = this.#config;
     if (series < 0) return;
     this.counts.kept++;
     const isExplicit = this.#isExplicit(numbers);
-    if (standing === 'repeated' && !isExplicit) {
+    if (sighting === 'repeated' && !isExplicit) {
       this.counts.duplicates++;
       return;
     }
     const timestampMs = isExplicit ? (numbers[SampleNumber.timestampMs] as number) : this.#timestampMs;
     if (timestampMs > this.#timestampMsMax || timestampMs < this.#oldestMs) {
-      this.#cache.reject(entry, standing);
+      this.#cache.reject(entry, sighting);
       this.counts.outOfBounds++;
       return;
     }
     const schemaMax = schemaOfFactor(nativeHistogramMinBucketFactor);
     const histogram = limitedHistogram(source.build(), nativeHistogramBucketLimit, schemaMax);
     if (histogram === undefined) {
-      this.#cache.reject(entry, standing);
+      this.#cache.reject(entry, sighting);
       this.isOverBucketLimit = true;
       return;
     }
-    const place = this.#take(series, standing === 'new', isExplicit, timestampMs);
+    const place = this.#take(series, sighting === 'new', isExplicit, timestampMs);
     if (this.#isStart(series, numbers, timestampMs)) {
       this.zeros.push(this.#batches.sampleCount);
       const startTimeMs = numbers[SampleNumber.startTimeMs] as number;
@@ -298,7 +298,7 @@ export class ScrapeCollector implements ExpositionSink {
     }
     if (this.#config.features.startTimeZeroSamples) this.#cache.setNewestMs(series, timestampMs);
     this.#cache.setHistogram(series, true);
-    if (isExplicit && standing === 'new') this.#noteUnconfirmed(entry);
+    if (isExplicit && sighting === 'new') this.#noteUnconfirmed(entry);
     this.#batches.addHistogram(place, timestampMs, histogram);
   }
 

@@ -46,8 +46,8 @@ import type { ScrapeMetrics } from './metrics.ts';
 import { ReportSeries } from './report.ts';
 import { SampleLabeler } from './sample_labels.ts';
 import { SeriesCache } from './series_cache.ts';
-import { StandingScrapes } from './standing_scrapes.ts';
 import { socketPathOf, type Target } from './target.ts';
+import { TemplateScrapes } from './template_scrapes.ts';
 
 export interface ScrapeLoopDeps {
   readonly target: Target;
@@ -147,7 +147,7 @@ export class ScrapeLoop {
   readonly #report: ReportSeries;
   readonly #texts: TextCache;
   /** The fast path that reads only values. Undefined if the job needs start times or converts histograms. */
-  readonly #standing: StandingScrapes | undefined;
+  readonly #template: TemplateScrapes | undefined;
   readonly #options: ExpositionOptions;
   /** Set if the job converts classic histograms to native ones. */
   readonly #customBuckets: CustomBucketsSink | undefined;
@@ -187,7 +187,7 @@ export class ScrapeLoop {
       this.#customBuckets = new CustomBucketsSink(hashSeed, config.alwaysScrapeClassicHistograms);
     }
     const isPlain = !config.convertClassicHistogramsToNhcb && !config.features.startTimeZeroSamples;
-    this.#standing = isPlain ? new StandingScrapes(this.metadata, this.#cache) : undefined;
+    this.#template = isPlain ? new TemplateScrapes(this.metadata, this.#cache) : undefined;
     this.#intervalLengths = deps.metrics.intervalLength.of(formatDuration(target.intervalMs));
     this.#headers = headersOf(this.#deps);
   }
@@ -285,7 +285,7 @@ export class ScrapeLoop {
     const isDisplaced = this.#deps.placement?.() !== this.#lastPlacement;
     if (isDisplaced && this.#lastKept > fewSeriesMax) await run.ticket?.awaitCreation(run.signal);
     const collector = this.#collector(timestampMs);
-    if (contentType === this.#format?.contentType && this.#standing?.take(body, collector) === true)
+    if (contentType === this.#format?.contentType && this.#template?.take(body, collector) === true)
       return this.#finish(collector, timestampMs, startedAtMs, body.length);
     try {
       // An empty body is a successful scrape, whatever its content type.
@@ -302,14 +302,14 @@ export class ScrapeLoop {
     } else this.#abandon(collector);
     const result = this.#finish(collector, timestampMs, startedAtMs, body.length);
     if (this.#format?.format !== 'protobuf')
-      this.#standing?.note(body, collector.isRepeated && !collector.isOverdrawn && this.metadata.isSettled);
+      this.#template?.note(body, collector.isRepeated && !collector.isOverdrawn && this.metadata.isSettled);
     return result;
   }
 
   /** Marks all series of the last successful scrape stale. */
   #abandon(collector: ScrapeCollector): void {
     this.#cache.abandon((series) => collector.addStale(series));
-    this.#standing?.forget();
+    this.#template?.forget();
   }
 
   /** Rejects with ExpositionError, ScrapeError, HistogramError, or the signal's reason. */
@@ -406,7 +406,7 @@ export class ScrapeLoop {
   /** The next scrape is parsed like a first one, and marks no series stale. */
   #dropCache(): void {
     this.#batches.dropCache();
-    this.#standing?.forget();
+    this.#template?.forget();
     this.#scrapesBegun++;
   }
 
@@ -422,7 +422,7 @@ export class ScrapeLoop {
       // A later scrape may have stored these series, or renumbered the cache.
       if (refused.length > 0 && scrape === this.#scrapesBegun) {
         for (const { entry } of refused) this.#cache.reject(entry, 'new');
-        this.#standing?.forget();
+        this.#template?.forget();
       }
       return this.#report.addedBatch(timestampMs, seriesAdded - refused.length);
     };

@@ -25,7 +25,7 @@ const noScrapes = new Int32Array(0);
 const noPlaces = new Uint32Array(0);
 const noTimes = new Float64Array(0);
 
-type Standing = 'new' | 'known' | 'repeated';
+type Sighting = 'new' | 'known' | 'repeated';
 
 export class SeriesCache {
   /** By series: its newest exemplar, if that was exposed without a timestamp. */
@@ -196,7 +196,7 @@ export class SeriesCache {
   }
 
   /** Notes that the running scrape holds the entry, and tells how it stood before. */
-  touch(entry: number): Standing {
+  touch(entry: number): Sighting {
     if (this.#cursor < 0) this.#firstEntry = entry;
     else this.#follower[this.#cursor] = entry;
     this.#cursor = entry;
@@ -206,9 +206,9 @@ export class SeriesCache {
     return last < this.#lastGoodScrape || last === never ? 'new' : 'known';
   }
 
-  /** The sample for which `touch` returned `standing` is not stored. As in Prometheus, a new series then stays new. */
-  reject(entry: number, standing: Standing): void {
-    if (standing === 'new') this.#lastScrape[entry] = never;
+  /** The sample for which `touch` returned `sighting` is not stored. As in Prometheus, a new series then stays new. */
+  reject(entry: number, sighting: Sighting): void {
+    if (sighting === 'new') this.#lastScrape[entry] = never;
   }
 
   /** Staleness applies to the series in the running scrape. */

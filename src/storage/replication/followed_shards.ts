@@ -30,7 +30,7 @@ interface Deps {
   /** Gives balancing shards their turns. Without it, they need none. */
   readonly control?: Thread;
   readonly guard?: Pick<TransferGuard, 'admits' | 'reserve'>;
-  readonly repair?: { readonly losses: Pick<LossTracker, 'standingOf'> };
+  readonly repair?: { readonly losses: Pick<LossTracker, 'verificationOf'> };
   readonly replication: Pick<Replication, 'actors' | 'running'>;
 }
 
@@ -117,7 +117,7 @@ export class FollowedShards {
     // Nodes that start together compare before either adopts the table of a split.
     const isSplitting = purpose === 'compare' ? hosted.isDividing : this.#view.isSplitting;
     if (!hosted.isMine(shard) || hosted.splits.length !== splits || isSplitting) return undefined;
-    const standing = this.#deps.repair?.losses.standingOf(shard);
+    const verification = this.#deps.repair?.losses.verificationOf(shard);
     if (this.#isInSync(shard)) this.#arriving.delete(shard);
     else if (!hosted.hasData(shard)) this.#arriving.add(shard);
     if (purpose !== 'handoff' && !hosted.hasData(shard))
@@ -126,14 +126,14 @@ export class FollowedShards {
         !this.#isInSync(shard) &&
         (await this.#deps.guard?.admits('starting')) === false
         ? undefined
-        : { ...emptyReplica, standing };
+        : { ...emptyReplica, verification };
     await hosted.host(shard);
     const actor = this.#deps.replication.actors.get(shard);
     const result = await actor?.ask<ProbeResult>(
       (replyTo) => ({ type: 'probe', probe, replyTo }),
       responseDeadlineMs,
     );
-    return result && { ...result, standing };
+    return result && { ...result, verification };
   }
 
   /** Undefined if the frames have to wait for anything. Never rejects. */

@@ -281,9 +281,9 @@ export class World {
     yield ['the shard is split', (world) => world.commit({ kind: 'split', from: 1 }), 'splits'];
     const members = this.nodes.map(({ id, life, isCutOff, isReplaced }): RingMember => {
       const [up, down] = isReplaced ? (['leaving', 'lost'] as const) : (['present', 'expected'] as const);
-      return { id, zone: '', standing: life === 'down' || isCutOff ? down : up };
+      return { id, zone: '', availability: life === 'down' || isCutOff ? down : up };
     });
-    const key = `${numberOf(this.table)} ${members.map(({ standing }) => standing)}`;
+    const key = `${numberOf(this.table)} ${members.map(({ availability }) => availability)}`;
     const table = placements.get(key) ?? computeTable(this.table, members, 2);
     placements.set(key, table);
     if (table.version > this.table.version)
@@ -381,9 +381,9 @@ export class World {
       this.learn(id, { type: 'gapRecorded', node: other });
     } else if (this.isReachable(other)) {
       const peer = this.node(other);
-      const standing = peer.verification.state === 'verified' ? 'verified' : 'unverified';
+      const verification = peer.verification.state === 'verified' ? 'verified' : 'unverified';
       const result = comparisonOf(
-        { isAhead: true, stamps: stampsOf(peer), standing },
+        { isAhead: true, stamps: stampsOf(peer), verification },
         stampsOf(this.node(id)),
       );
       if (result !== undefined) this.learn(id, { type: 'compared', node: other, result });

@@ -28,7 +28,7 @@ import {
   tableValidMs,
 } from '../../shards/index.ts';
 import { formatRange, type Incident, type Loss, type StoreIntegrity } from '../../tsdb/index.ts';
-import type { Standing } from '../sync/probe.ts';
+import type { ReplicaVerification } from '../sync/probe.ts';
 
 const retryMs = 500;
 const tablePollMs = 10;
@@ -110,7 +110,7 @@ export class LossTracker {
   }
 
   /** What this replica's stamps are worth to another that verifies itself. */
-  standingOf(shard: number): Standing {
+  verificationOf(shard: number): ReplicaVerification {
     const state = this.#latest;
     const isInSync = state && isCommitted(state) && state.table.shards[shard]?.inSync.includes(state.self);
     if (!isInSync || !this.#isReported) return 'outOfSync';

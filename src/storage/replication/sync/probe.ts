@@ -30,8 +30,8 @@ export interface Probe {
 }
 
 /** The index is the wire value. */
-const standings = ['unverified', 'verified', 'outOfSync'] as const;
-export type Standing = (typeof standings)[number];
+const verifications = ['unverified', 'verified', 'outOfSync'] as const;
+export type ReplicaVerification = (typeof verifications)[number];
 
 export interface ProbeResult {
   readonly stamps: StampVector;
@@ -39,7 +39,7 @@ export interface ProbeResult {
   readonly isAhead: boolean;
   readonly own?: Stamp | undefined;
   /** A replica that may yet report a loss is `outOfSync` too. */
-  readonly standing?: Standing | undefined;
+  readonly verification?: ReplicaVerification | undefined;
 }
 
 export const emptyReplica: ProbeResult = { stamps: noStamps, isAhead: false };
@@ -49,7 +49,7 @@ export const isUnstamped = ({ stamps, isAhead }: ProbeResult): boolean => isAhea
 
 const formatVersion = 1;
 const flags = { isAhead: 1, hasOwn: 2 } as const;
-const standingShift = 2;
+const verificationShift = 2;
 
 function encodeList<T>(
   all: readonly T[],
@@ -92,9 +92,9 @@ export async function respondToProbes(
     (into, { shard, result }) => {
       if (result === undefined) return;
       into.varint(shard);
-      const standing = standings.indexOf(result.standing ?? 'unverified') << standingShift;
+      const verification = verifications.indexOf(result.verification ?? 'unverified') << verificationShift;
       into.u8(
-        standing | (result.isAhead ? flags.isAhead : 0) | (result.own === undefined ? 0 : flags.hasOwn),
+        verification | (result.isAhead ? flags.isAhead : 0) | (result.own === undefined ? 0 : flags.hasOwn),
       );
       writeStampVector(into, result.stamps);
       if (result.own !== undefined) writeStamp(into, result.own);
@@ -124,7 +124,12 @@ export async function sendProbes(
     const own = (bits & flags.hasOwn) === 0 ? undefined : readStamp(reader);
     return [
       shard,
-      { stamps, isAhead: (bits & flags.isAhead) !== 0, own, standing: standings[bits >> standingShift] },
+      {
+        stamps,
+        isAhead: (bits & flags.isAhead) !== 0,
+        own,
+        verification: verifications[bits >> verificationShift],
+      },
     ];
   };
   return new Map(responses.flatMap((response) => decodeList(response, read)));
@@ -142,10 +147,10 @@ export function resultFor(
 
 /** What the result proves about a replica with these stamps, if anything. Records that it has sent since the probe do not count. */
 export function comparisonOf(
-  { isAhead, stamps, standing }: ProbeResult,
+  { isAhead, stamps, verification }: ProbeResult,
   own: StampVector,
 ): Comparison | undefined {
   if (isAhead && [...stamps].some(([writer, number]) => !hasStamp(own, { writer, number }))) return 'ahead';
-  if (standing === 'outOfSync') return undefined;
-  return standing === 'verified' ? 'complete' : 'equal';
+  if (verification === 'outOfSync') return undefined;
+  return verification === 'verified' ? 'complete' : 'equal';
 }

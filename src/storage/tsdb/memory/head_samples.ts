@@ -162,7 +162,7 @@ export class HeadSamples {
   /**
    * Replaces what `into` holds by the sample that stands at a time, with its epoch, or by nothing.
    */
-  standing(slot: number, timeMs: number, into: SampleColumn): void {
+  winner(slot: number, timeMs: number, into: SampleColumn): void {
     this.readAll(slot, timeMs, timeMs, OutOfOrder.both, into);
     into.keepHighest();
   }

@@ -107,7 +107,7 @@ export class HeadStore {
   readonly #samples: HeadSamples;
   readonly #outOfOrder: OutOfOrderIntake;
   readonly #flushing: HeadFlush;
-  readonly #standing = new SampleColumn();
+  readonly #winner = new SampleColumn();
   #epoch = 0;
   /** The time of a sample that comes alone. */
   readonly #time = new Float64Array(1);
@@ -314,8 +314,8 @@ export class HeadStore {
     const timeMs = atMs ?? page.newestMs(slot & pageMask);
     const value = atMs === undefined ? page.newestFloat(slot & pageMask) : undefined;
     if (value !== undefined) return { timeMs, value, histogram: null };
-    this.#samples.standing(slot, timeMs, this.#standing);
-    const { count, values, histograms } = this.#standing;
+    this.#samples.winner(slot, timeMs, this.#winner);
+    const { count, values, histograms } = this.#winner;
     return count === 0
       ? undefined
       : { timeMs, value: values[0] as number, histogram: histogramAt(histograms, 0) };
@@ -611,8 +611,8 @@ export class HeadStore {
         page.tailWords[newest * 2] === words[wordsAt] &&
         page.tailWords[newest * 2 + 1] === words[wordsAt + 1];
     else {
-      this.#samples.standing(slot, timeMs, this.#standing);
-      same = this.#standing.equals(0, words, wordsAt, histogram);
+      this.#samples.winner(slot, timeMs, this.#winner);
+      same = this.#winner.equals(0, words, wordsAt, histogram);
     }
     return same ? Verdict.duplicate : Verdict.conflict;
   }

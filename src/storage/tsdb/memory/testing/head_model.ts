@@ -56,16 +56,16 @@ export class HeadModel {
     const floor = this.floor(series.shard);
     const newest = Math.max(...series.samples.keys());
     if (t >= floor && t > newest) return this.#add(series, t, value, epoch, false);
-    const standing = series.samples.get(t)?.at(-1);
+    const winner = series.samples.get(t)?.at(-1);
     if (!outOfOrder) {
       if (t < floor) return Verdict.belowFloor;
       if (t < newest) return Verdict.outOfOrder;
-      return standing?.value === value ? Verdict.duplicate : Verdict.conflict;
+      return winner?.value === value ? Verdict.duplicate : Verdict.conflict;
     }
-    const same = standing?.value === value;
-    if (standing !== undefined && epoch <= standing.epoch) return same ? Verdict.duplicate : Verdict.conflict;
+    const same = winner?.value === value;
+    if (winner !== undefined && epoch <= winner.epoch) return same ? Verdict.duplicate : Verdict.conflict;
     this.#add(series, t, value, epoch, true);
-    if (standing === undefined) return Verdict.ok;
+    if (winner === undefined) return Verdict.ok;
     return same ? Verdict.raised : Verdict.replaced;
   }
 
@@ -127,8 +127,8 @@ export class HeadModel {
     const newest = Math.max(...inOrder.map(([t]) => t));
     for (const [t, there] of samples) {
       if (t <= newest || t < this.floor(shard)) continue;
-      const standing = there.at(-1) as ModelSample;
-      samples.set(t, [{ ...standing, isOutOfOrder: false }]);
+      const winner = there.at(-1) as ModelSample;
+      samples.set(t, [{ ...winner, isOutOfOrder: false }]);
     }
   }
 

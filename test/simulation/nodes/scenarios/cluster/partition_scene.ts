@@ -107,7 +107,7 @@ export class Split {
   }
 
   /** The winning side: of those that wrote at that time, the one with the highest epoch. */
-  #standing(instance: string, at: number): number {
+  #winner(instance: string, at: number): number {
     const epochOf = (side: number): number => this.#epochs[side]?.get(instance) ?? 0;
     const written = [...sides.keys()].filter((side) => hasWritten(side, at));
     return written.reduce((best, side) => (epochOf(side) > epochOf(best) ? side : best));
@@ -123,7 +123,7 @@ export class Split {
       series?.map(({ metric, values }) => [metric['instance'], values.map(([, value]) => Number(value))]),
     );
     const wanted = new Map(
-      instances.map((instance) => [instance, timesMs.map((_, at) => this.#standing(instance, at))]),
+      instances.map((instance) => [instance, timesMs.map((_, at) => this.#winner(instance, at))]),
     );
     assert.deepEqual(found, wanted, `at ${node.id}`);
   }

@@ -4,19 +4,19 @@
  */
 import type { ScrapeCollector } from './collector.ts';
 import {
+  ExpositionTemplate,
   type KnownLines,
   type KnownSeries,
-  StandingExposition,
-  standingBytesMax,
-} from './exposition/standing.ts';
+  templateBytesMax,
+} from './exposition/template.ts';
 
 const agreeingMin = 2;
 const agreeingMax = 1024;
 
-export class StandingScrapes {
+export class TemplateScrapes {
   readonly #lines: KnownLines;
   readonly #series: KnownSeries & { begin(): void };
-  #exposition: StandingExposition | undefined;
+  #exposition: ExpositionTemplate | undefined;
   #agreeing = 0;
   #agreeingWanted = agreeingMin;
 
@@ -44,9 +44,9 @@ export class StandingScrapes {
   /** A scrape was read well and is done; `isRepeated`: it had the series of the one before, a sample each, and nothing else. */
   note(body: Uint8Array, isRepeated: boolean): void {
     this.#agreeing = isRepeated ? this.#agreeing + 1 : 0;
-    if (this.#agreeing < this.#agreeingWanted || body.length > standingBytesMax) return;
+    if (this.#agreeing < this.#agreeingWanted || body.length > templateBytesMax) return;
     this.#series.begin();
-    this.#exposition = StandingExposition.of(body, this.#lines, this.#series);
+    this.#exposition = ExpositionTemplate.of(body, this.#lines, this.#series);
     // An exposition that cannot be cached now probably cannot be next time either.
     this.#agreeing = 0;
     if (this.#exposition === undefined) {

@@ -25,7 +25,7 @@ const seriesBytesMax = 0x7ffd;
 /** Of samples, between two series that end alike. */
 const backMax = 0xffff;
 /** Beyond, reading would hold the thread, and what is kept would be large. */
-export const standingBytesMax: number = 4 * 1024 * 1024;
+export const templateBytesMax: number = 4 * 1024 * 1024;
 /** Below this a number of ours is as exact as its digits, and so is its quotient by a power of ten up to the 22nd. */
 const mantissaMax = 2 ** 53;
 const decimalsMax = 22;
@@ -55,7 +55,7 @@ export interface KnownSeries {
   rest(): void;
 }
 
-export class StandingExposition {
+export class ExpositionTemplate {
   readonly #marks: Uint16Array;
   /** What is kept of the series, one behind the other. */
   readonly #middles: DataView;
@@ -78,7 +78,7 @@ export class StandingExposition {
   }
 
   /** Of an exposition that was read well. Undefined when it has anything but known lines and samples without times. */
-  static of(body: Uint8Array, lines: KnownLines, series: KnownSeries): StandingExposition | undefined {
+  static of(body: Uint8Array, lines: KnownLines, series: KnownSeries): ExpositionTemplate | undefined {
     const marks: number[] = [];
     const middles = new ByteWriter(1024);
     const number = new Float64Array(1);
@@ -114,7 +114,7 @@ export class StandingExposition {
       [lastAt, lastEnd, at] = [at, end, to + 1];
     }
     const kept = middles.bytes.slice(0, middles.length);
-    return new StandingExposition(Uint16Array.from(marks), kept, lines, counts);
+    return new ExpositionTemplate(Uint16Array.from(marks), kept, lines, counts);
   }
 
   /**
