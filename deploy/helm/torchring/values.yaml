@@ -3,7 +3,7 @@ replicas: 3
 drainTimeoutSeconds: 7200
 replicationFactor: 2
 retention: 15d
-# The URL for links in notifications.
+# The URL for links in notifications. Defaults to that of the Ingress, or else of the Service.
 externalUrl: ""
 # Gets a request every minute while the monitoring works. Set it once all pods run 0.8.0. See docs/operate/heartbeat.md.
 heartbeatUrl: ""
@@ -48,6 +48,41 @@ service:
 serviceAccount:
   annotations: {}
 
+# Leads to the UI and all APIs, so also set `access`.
+ingress:
+  enabled: false
+  host: ""
+  className: ""
+  # A Secret with the host's certificate.
+  tlsSecret: ""
+  annotations: {}
+
+# Limits incoming traffic. Only the nodes may reach the cluster's ports.
+networkPolicy:
+  enabled: false
+  # Admits the pods of the release's namespace to the ports http and alertmanager.
+  sameNamespace: true
+  # Further clients of those ports, as under `from` in a NetworkPolicy.
+  clients: []
+
+# A Secret with data sources for metrics and alerts, which the sidecar of Grafana's chart loads.
+grafanaDataSource:
+  enabled: false
+  name: Torchring
+  # Grafana refuses to start with two default data sources.
+  isDefault: false
+  # Defaults to the release's namespace.
+  namespace: ""
+  # The sidecar's sidecar.datasources.label and labelValue.
+  label: grafana_datasource
+  labelValue: "1"
+
+# Each adds the labels by which that program finds a Prometheus to the Service.
+lens:
+  enabled: false
+headlamp:
+  enabled: false
+
 # A Secret with the key `secret`, instead of a generated one. Required with `helm template` and Argo CD.
 existingClusterSecret: ""
 
@@ -87,6 +122,8 @@ ruleGroups: []
 alertmanager:
   # alertmanager.yml, stored in a Secret. Without it, alerts notify nobody.
   config: {}
+  # Notification templates by file name, which must end in .tmpl. They are added to `templates` in `config`.
+  templateFiles: {}
   # A Secret with the key `alertmanager.yml`, instead of `config`.
   existingSecret: ""
   # Lets tenants and editors with selectors store their own receivers and routes. See docs/use/team-receivers.md.

@@ -49,5 +49,9 @@
   {{- $_ := set $root "routes" (prepend ($root.routes | default list) $route) }}
   {{- $_ = set $config "receivers" (append ($config.receivers | default list) $receiver) }}
 {{- end }}
+{{- with .Values.alertmanager.templateFiles }}
+  {{- /* Last, so that they override the definitions of other files. */}}
+  {{- $_ := set $config "templates" (concat ($config.templates | default list) (keys . | sortAlpha)) }}
+{{- end }}
 {{- toYaml $config }}
 {{- end }}

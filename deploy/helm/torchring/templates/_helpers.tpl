@@ -21,6 +21,17 @@ labels:
   app.kubernetes.io/managed-by: {{ $root.Release.Service }}
 {{- end }}
 
+{{- define "torchring.serviceUrl" -}}
+http://{{ include "torchring.name" . }}.{{ .Release.Namespace }}.svc:{{ .Values.ports.http }}
+{{- end }}
+
+{{- define "torchring.externalUrl" -}}
+{{- if .Values.externalUrl }}{{ .Values.externalUrl }}
+{{- else if (.Values.ingress).enabled }}http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
+{{- else }}{{ include "torchring.serviceUrl" . }}
+{{- end }}
+{{- end }}
+
 {{- define "torchring.container" -}}
 image: "{{ required "Set image.repository to an image built from Torchring's Dockerfile" .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
 imagePullPolicy: {{ .Values.image.pullPolicy }}

@@ -6,6 +6,11 @@
 {{- if or .Values.alertmanager.config .Values.heartbeatUrl }}
   {{- $_ := set $files "alertmanager.yml" (include "torchring.alertmanagerFile" $) }}{{ $_ = set $checks "alertmanager" "alertmanager.yml" }}
 {{- end }}
+{{- with .Values.alertmanager.templateFiles }}
+  {{- /* --syntax-only reads no templates. A full check gets a file that names nothing else, because the Job does not mount extraVolumes. */}}
+  {{- $_ := merge $files . }}
+  {{- $_ = set $files "templates.yml" (dict "route" (dict "receiver" "nobody") "receivers" (list (dict "name" "nobody")) "templates" (keys . | sortAlpha) | toYaml) }}
+{{- end }}
 {{- with .Values.access }}
   {{- /* The Job does not mount extraVolumes. */}}
   {{- $access := deepCopy . }}{{ with $access.oidc }}{{ $_ := unset . "client_secret_file" }}{{ end }}
@@ -53,6 +58,9 @@ spec:
             - |
               {{- range $kind, $file := $checks }}
               torchring check {{ $kind }} "$@" {{ $file }}
+              {{- end }}
+              {{- if .Values.alertmanager.templateFiles }}
+              torchring check alertmanager templates.yml
               {{- end }}
             - check
           args: {{ toJson $flags }}

@@ -2,6 +2,15 @@ apiVersion: v1
 kind: Service
 metadata:
   {{- include "torchring.metadata" (list . "") | nindent 2 }}
+    {{- /* These continue the labels. Lens then uses the first port, and Headlamp the first that answers a query. */}}
+    {{- if (.Values.lens).enabled }}
+    app: prometheus
+    component: server
+    heritage: Helm
+    {{- end }}
+    {{- if (.Values.headlamp).enabled }}
+    headlamp-prometheus: "true"
+    {{- end }}
   annotations: {{ toJson .Values.service.annotations }}
 spec:
   type: {{ .Values.service.type }}

@@ -54,7 +54,7 @@ spec:
             - --web.listen-address=[$(POD_IP)]:{{ $ports.http }}
             - --web.listen-address=127.0.0.1:{{ $ports.http }}
             - --alertmanager.listen-address=0.0.0.0:{{ $ports.alertmanager }}
-            - {{ printf "--web.external-url=%s" (.Values.externalUrl | default (printf "http://%s.%s.svc:%v" $name .Release.Namespace $ports.http)) | quote }}
+            - {{ printf "--web.external-url=%s" (include "torchring.externalUrl" .) | quote }}
             - --web.route-prefix=/
             - --node.id=$(POD_NAME)
             - --kubernetes.node-name=$(NODE_NAME)
