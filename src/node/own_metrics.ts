@@ -97,12 +97,12 @@ async function ofProcess(registry: Registry): Promise<MetricObjectWithValues<Met
   return own.map((metric) => (metric.aggregator === 'omit' ? { ...metric, aggregator: 'first' } : metric));
 }
 
-/** The exposition text. A worker that doesn't answer in time is left out. */
-export async function ownMetrics(
+/** The metrics of each thread, ready to be added up. A worker that doesn't answer in time is left out. */
+export async function threadMetrics(
   registry: Registry,
   workers: LocalWorkers,
   log: Logger,
-): Promise<{ contentType: string; body: string }> {
+): Promise<object[]> {
   const ofWorkers = await Promise.all(
     workers.each(metricsCall, undefined, workerDeadlineMs).map((metrics) =>
       metrics.catch((error: unknown) => {
@@ -113,6 +113,15 @@ export async function ownMetrics(
   );
   const all = [await ofProcess(registry), ...ofWorkers];
   poolQuantiles(all.flat());
-  const body = await summedExposition(all);
+  return all;
+}
+
+/** The exposition text. */
+export async function ownMetrics(
+  registry: Registry,
+  workers: LocalWorkers,
+  log: Logger,
+): Promise<{ contentType: string; body: string }> {
+  const body = await summedExposition(await threadMetrics(registry, workers, log));
   return { contentType: registry.contentType, body };
 }

@@ -4,7 +4,7 @@ import manifest from '../../package.json' with { type: 'json' };
 export const version: string = manifest.version;
 
 /** The Prometheus release whose APIs are served: tools such as Grafana choose their requests by it. */
-const prometheusVersion = '3.5.0';
+const prometheusVersion = '3.14.0';
 
 /** The Alertmanager release whose API is served: amtool warns of any other than its own. */
 export const alertmanagerVersion = '0.33.1';

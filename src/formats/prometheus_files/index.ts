@@ -12,4 +12,5 @@ export { RecordSample, type RecordVisitor, readRecord } from './head/records.ts'
 export { segmentRecords } from './head/segment.ts';
 export { Samples, type TimeRange } from './samples.ts';
 export { SourceFile } from './source_file.ts';
+export { ulidOf } from './ulid.ts';
 export { BlockWriter } from './write/block_writer.ts';

@@ -60,7 +60,8 @@ export function featureList(flags: NodeFlags): FeatureList {
       rules_api: flags.webEnableRulesApi,
       remote_write_receiver: flags.webEnableRemoteWriteReceiver,
       otlp_write_receiver: flags.webEnableOtlpReceiver,
-      ...all(['openapi_3.1', 'openapi_3.2'], false),
+      ...all(['openapi_3.1', 'openapi_3.2']),
+      ...all(['search', 'search_fuzz_alg_jarowinkler', 'search_fuzz_alg_subsequence'], false),
       ...all(['exclude_alerts', 'label_values_match', 'query_stats', 'query_warnings']),
       ...all(['time_range_labels', 'time_range_series']),
     },
@@ -100,6 +101,7 @@ export function featureList(flags: NodeFlags): FeatureList {
     templating_functions: all(Object.keys(prometheusFunctionsForCheck)),
     tsdb: {
       ...all(['exemplar_storage', 'native_histograms']),
+      histograms_st_encoding: false,
       ...all(['delayed_compaction', 'isolation', 'st_storage', 'use_uncached_io', 'xor2_encoding'], false),
     },
     ui: all(['ui_v2', 'ui_v3'], false),

@@ -1,12 +1,18 @@
-/** Endpoints for troubleshooting: relabeling, scrape pool configuration, query activity and node usage. */
+/** Endpoints for troubleshooting: relabeling, scrape pool configuration, blocks, the node's own metrics, query activity and node usage. */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { activityCall, mergeQueryActivity } from '../../actors/index.ts';
+import { errorText, Registry } from '../../lib/base/index.ts';
 import type { ControlCall, WorkerCall } from '../../lib/calls/index.ts';
+import { AnchoredRegex } from '../../lib/model/index.ts';
 import { ApiError, needs, Params, parseLabelsParam, sendData, sendResponse } from '../../server/api/index.ts';
 import { usageCall } from '../../services/status/index.ts';
 import { mergeUses, sendersCall } from '../../storage/ingest/index.ts';
+import { blockTotalsCall } from '../../storage/shards/index.ts';
 import { relabelSteps, scrapePoolYaml } from '../backends/scrape_pool_views.ts';
+import { selfMetrics } from '../backends/self_metrics.ts';
+import { tsdbBlocks } from '../backends/tsdb_blocks.ts';
+import { threadMetrics } from '../own_metrics.ts';
 import { shadowCall } from '../wiring/shadow.ts';
 import { type NodeApi, onBehalfOf, replyOf, started } from './node_api.ts';
 
@@ -14,6 +20,14 @@ function required(request: FastifyRequest, name: string): string {
   const value = Params.of(request).text(name);
   if (value === undefined || value === '') throw new ApiError('bad_data', `no ${name} parameter provided`);
   return value;
+}
+
+function namePattern(request: FastifyRequest): AnchoredRegex {
+  try {
+    return AnchoredRegex.compile(Params.of(request).text('metric_name_pattern') ?? '.*');
+  } catch (error) {
+    throw new ApiError('bad_data', `invalid metric_name_pattern: ${errorText(error)}`);
+  }
 }
 
 export function inspectionRoutes(app: FastifyInstance, node: NodeApi): void {
@@ -24,6 +38,11 @@ export function inspectionRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/scrape_pools/config', needs.fullViewer, (request, reply) =>
     sendData(reply, { yaml: scrapePoolYaml(node.config().prometheus, required(request, 'scrapePool')) }),
   );
+  app.get('/status/self_metrics', needs.fullViewer, async (request, reply) => {
+    const pattern = namePattern(request);
+    const summed = Registry.aggregate(await threadMetrics(node.registry, node.workers, node.log));
+    return sendData(reply, await selfMetrics(summed, (name) => pattern.test(name)));
+  });
   const gather = <Result>(
     url: string,
     call: WorkerCall<void, Result> | ControlCall<void, Result>,
@@ -37,6 +56,7 @@ export function inspectionRoutes(app: FastifyInstance, node: NodeApi): void {
       );
       await sendResponse(reply, replyOf(merge(results), warnings));
     });
+  gather('/status/tsdb/blocks', blockTotalsCall, tsdbBlocks);
   gather('/status/queries', activityCall, mergeQueryActivity);
   gather('/status/senders', sendersCall, mergeUses);
   gather('/status/shadow', shadowCall);

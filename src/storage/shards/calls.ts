@@ -7,6 +7,7 @@ import {
   type WorkerCall,
   workerCall,
 } from '../../lib/calls/index.ts';
+import { type BlockTotal, sumBlocks } from '../tsdb/index.ts';
 import type { ClusterView } from './cluster_view.ts';
 import type { HostedShards } from './hosted_shards.ts';
 import type { SplitStatus } from './messages.ts';
@@ -40,6 +41,8 @@ export interface WorkerCardinality {
 export const shardSizesCall: WorkerCall<void, ShardSize> = workerCall('shardSizes');
 /** `limit` applies to each list of each store. */
 export const cardinalityCall: WorkerCall<{ limit: number }, WorkerCardinality> = workerCall('cardinality');
+/** Of the shards that the worker owns. */
+export const blockTotalsCall: WorkerCall<void, BlockTotal> = workerCall('blockTotals');
 export const retentionCall: WorkerCall<void, RetentionReport> = workerCall('retention');
 export const splitCall: WorkerCall<void, SplitStatus> = workerCall('split');
 /** Once it has succeeded, a power failure loses no write of the worker. */
@@ -55,6 +58,13 @@ export function handleShardCalls({ calls, hosted, view, splitter }: Parts): void
     }),
   );
   calls.handle(cardinalityCall, async ({ limit }) => [await cardinality(hosted, view, limit)]);
+  calls.handle(blockTotalsCall, () =>
+    sumBlocks(
+      hosted.hosted
+        .filter((shard) => view.owns(shard))
+        .flatMap((shard) => hosted.store(shard)?.blockTotals() ?? []),
+    ),
+  );
   calls.handle(retentionCall, () => Promise.all(hosted.directories.map(retentionReport)));
   calls.handle(syncStoresCall, async () => {
     await Promise.all(hosted.directories.map(({ writes }) => writes.syncFromNowOn()));

@@ -1,4 +1,5 @@
 export {
+  blockTotalsCall,
   type Count,
   cardinalityCall,
   handleShardCalls,

@@ -1,4 +1,5 @@
 export type { Block } from './block/block.ts';
+export { type BlockTotal, sumBlocks } from './block/block_totals.ts';
 export { fitWhenOverlapping } from './block/compaction/compaction_plan.ts';
 export type { BlockCopy } from './block/copy/block_copy.ts';
 export type { BlockIntake } from './block/copy/block_intake.ts';

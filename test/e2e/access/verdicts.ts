@@ -109,7 +109,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ...each(
     common,
     'GET /api/v1/',
-    'features notifications notifications/live cluster/gaps status/buildinfo status/runtimeinfo status/walreplay',
+    'features openapi.yaml notifications notifications/live cluster/gaps status/buildinfo status/runtimeinfo status/walreplay',
   ),
   ...each(common, 'GET /', 'version alertmanager/api/v2/status'),
 
@@ -119,7 +119,11 @@ const verdicts: Readonly<Record<string, Verdict>> = {
     '/api/v1/',
     'alertmanagers targets/relabel_steps scrape_pools/config access/audit owners owners/transfer owners/delete cluster',
   ),
-  ...each(refused, '/api/v1/status/', 'config flags nodes queries senders shadow metric_names_stats'),
+  ...each(
+    refused,
+    '/api/v1/status/',
+    'config flags nodes queries senders shadow metric_names_stats self_metrics tsdb/blocks',
+  ),
   ...each(
     refused,
     '/api/v1/cluster/',

@@ -8,7 +8,7 @@ datasources:
     isDefault: true
     jsonData:
       prometheusType: Prometheus
-      prometheusVersion: 3.5.0
+      prometheusVersion: 3.14.0
       # $__rate_interval is at least four times this. Keep it at the longest scrape_interval.
       timeInterval: 15s
   - name: Torchring alerts

@@ -8,12 +8,12 @@ import { Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { chunkAt } from '../../remote/index.ts';
 import { chunkFileName } from '../block/block.ts';
 import { SourceFile } from '../source_file.ts';
+import { ulidOf } from '../ulid.ts';
 import { IndexWriter } from './index_writer.ts';
 import { OutputFile, writeChecksum, writeUint32, written } from './output_file.ts';
 
 const chunkFileMagic = 0x85bd40dd;
 const chunkFileBytesMax = 512 * 1024 * 1024;
-const crockford = '0123456789ABCDEFGHJKMNPQRSTVWXYZ';
 
 /** In the file are its chunks, then its chunk list as in the index, without the first chunk's reference. */
 interface WaitingSeries {
@@ -41,10 +41,7 @@ export class BlockWriter {
   #maxMs = -Infinity;
 
   constructor(directory: string, nowMs: number) {
-    const number = (BigInt(Math.floor(nowMs)) << 80n) | BigInt(`0x${randomBytes(10).toString('hex')}`);
-    this.#ulid = [...number.toString(32).padStart(26, '0')]
-      .map((digit) => crockford[Number.parseInt(digit, 32)])
-      .join('');
+    this.#ulid = ulidOf(nowMs, randomBytes(10));
     this.#destination = join(directory, this.#ulid);
     this.#temporary = `${this.#destination}.tmp-for-creation`;
     mkdirSync(join(this.#temporary, 'chunks'), { recursive: true });

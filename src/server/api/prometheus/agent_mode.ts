@@ -4,7 +4,7 @@ import { ApiError } from '../errors.ts';
 import { sendError } from '../respond.ts';
 
 const serverRoute =
-  /(\/federate|\/config\/v1\/rules.*|\/api\/v1\/(query|query_range|query_exemplars|explore\/.*|series|labels|label\/.*|read|rules(\/.*)?|alerts(\/.*)?|alertmanagers|admin\/(tsdb|bucket)\/.*))$/;
+  /(\/federate|\/config\/v1\/rules.*|\/api\/v1\/(query|query_range|query_exemplars|explore\/.*|series|labels|label\/.*|read|rules(\/.*)?|alerts(\/.*)?|alertmanagers|status\/tsdb\/blocks|admin\/(tsdb|bucket)\/.*))$/;
 
 export function refuseServerRoutes(app: FastifyInstance): void {
   app.addHook('onRequest', async (request, reply) => {

@@ -113,7 +113,7 @@ test('query passes on timeout, limit, lookback, partial_response, stats, explain
   await get(server, '/api/v1/query?query=a&stats=all&explain=true');
   const asked = { stats: 'all', explains: true, isFresh: false, request };
   assert.deepEqual(server.calls[1]?.args[2], asked);
-  await get(server, '/api/v1/query?query=a&stats=0');
+  assert.match(await get(server, '/api/v1/query?query=a&stats=0'), /^200 .*"warnings":.*is deprecated/);
   assert.deepEqual(server.calls[2]?.args[2], { ...asked, stats: 'query', explains: false });
 });
 

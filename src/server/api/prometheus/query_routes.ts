@@ -42,6 +42,14 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
   };
 }
 
+/** Any value of `stats` gives statistics, but Prometheus 3.14 has deprecated all except two. */
+function withStatsWarning(params: Params, running: Promise<Reply>): Promise<Reply> {
+  const stats = params.text('stats') ?? 'true';
+  if (stats === 'true' || stats === 'all') return running;
+  const warning = `value ${quoteGo(stats)} for parameter "stats" is deprecated, use "true" or "all"`;
+  return running.then((reply) => ({ ...reply, warnings: [...reply.warnings, warning] }));
+}
+
 /** Accepts the same values as Thanos (Go's booleans), so that a typo cannot allow a partial result. */
 export function partialResponseOf(params: Params): Pick<QueryOptions, 'partialResponse'> {
   const text = params.text('partial_response') ?? '';
@@ -118,13 +126,19 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     const limit = params.count('limit');
     const timeMs = params.timeMs('time', clock.nowMs());
     const options = queryOptions(params, limit, request);
-    return blaming('query', backend.query(params.text('query') ?? '', timeMs, options, signal));
+    return withStatsWarning(
+      params,
+      blaming('query', backend.query(params.text('query') ?? '', timeMs, options, signal)),
+    );
   });
   route('/query_range', (params, signal, request) => {
     const limit = params.count('limit');
     const range = rangeOf(params);
     const options = queryOptions(params, limit, request);
-    return blaming('query', backend.queryRange(params.text('query') ?? '', range, options, signal));
+    return withStatsWarning(
+      params,
+      blaming('query', backend.queryRange(params.text('query') ?? '', range, options, signal)),
+    );
   });
   route('/query_exemplars', (params, signal, request) => {
     const fromMs = params.timeMs('start', minTimeMs);

@@ -1,6 +1,6 @@
 /** Targets, metadata, rules, alerts and status, for the whole cluster where that makes sense. */
 
-import type { FastifyInstance, FastifyRequest } from 'fastify';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../../lib/base/index.ts';
 import { compareBytes, quoteGo } from '../../../lib/model/index.ts';
 import { needs, permitOf } from '../access.ts';
@@ -15,7 +15,7 @@ import type {
 import { ApiError } from '../errors.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { badParam, blaming, Params } from '../params.ts';
-import { clientSignal, sendData, sendResponse } from '../respond.ts';
+import { clientSignal, sendData, sendResponse, sendText } from '../respond.ts';
 
 const targetStates: ReadonlySet<string> = new Set(['active', 'dropped', 'any']);
 /** Prometheus' response to an unknown state. */
@@ -179,7 +179,23 @@ export function registerStatusRoutes(
     );
   });
   app.get('/status/walreplay', needs.viewer, (_request, reply) => sendData(reply, backend.walReplay()));
+  app.get('/openapi.yaml', needs.viewer, (request, reply) => sendOpenApi(request, reply, backend));
   app.get('/features', needs.viewer, (_request, reply) => sendData(reply, backend.features()));
+}
+
+/** By the version of OpenAPI. Each takes a while to print, and never changes. */
+const openApiTexts = new Map<string, string>();
+
+async function sendOpenApi(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  backend: PrometheusBackend,
+): Promise<FastifyReply> {
+  const version = /^3\.2(\.0)?$/.test(Params.of(request).text('openapi_version') ?? '') ? '3.2.0' : '3.1.0';
+  const { openApiYaml } = await import('./openapi/document.ts');
+  const text = openApiTexts.get(version) ?? openApiYaml(version, backend.buildInfo()['version'] ?? '');
+  openApiTexts.set(version, text);
+  return sendText(reply, text, 'application/yaml; charset=utf-8');
 }
 
 /** Go prints maps in the order of their keys. */

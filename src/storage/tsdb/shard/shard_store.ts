@@ -8,6 +8,7 @@ import type {
   SeriesColumns,
   WriteBatch,
 } from '../../../lib/model/index.ts';
+import type { BlockTotal } from '../block/block_totals.ts';
 import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
 import type { Cardinality } from '../cardinality.ts';
@@ -203,6 +204,7 @@ export interface ShardStore {
   stats(): ShardStats;
   /** The time ranges of the blocks and of the head; they may overlap. */
   extents(): Extent[];
+  blockTotals(): BlockTotal[];
   /**
    * Deletes the samples of matching series in the range, both ends included. Durable once resolved. If the disk
    * refuses the write, the deletion stays in effect and is written later; a crash before that keeps all of it or

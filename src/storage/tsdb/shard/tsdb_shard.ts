@@ -7,6 +7,7 @@
 
 import { assert, delay, inSlices, type Pace, pooledCopy } from '../../../lib/base/index.ts';
 import type { BatchMetadata, Labels, Matcher, SeriesColumns, WriteBatch } from '../../../lib/model/index.ts';
+import { type BlockTotal, blockTotalsOf } from '../block/block_totals.ts';
 import type { BlockCopy } from '../block/copy/block_copy.ts';
 import type { BlockIntake } from '../block/copy/block_intake.ts';
 import { blockRangeMs, importedEpoch, isLong } from '../block/limits.ts';
@@ -346,6 +347,10 @@ export class TsdbShard implements ShardStore {
 
   get retainedWalBytes(): number {
     return this.#deps.log.retainedBytes;
+  }
+
+  blockTotals(): BlockTotal[] {
+    return blockTotalsOf(this.#deps.blocks);
   }
 
   extents(): Extent[] {
