@@ -8,8 +8,8 @@
 export const nativePackages = ['classic-level', '@nxtedition/rocksdb'];
 export const requiredPackages = ['re2js', 'yaml'];
 
-/** npm installs this one for the user's platform. */
-export const installedPackages = ['snappy'];
+/** npm installs these for the user's platform. */
+export const installedPackages = ['koffi', 'snappy'];
 
 /** The directories of the packages in esbuild's metafile. */
 export function packagesOf({ inputs }) {

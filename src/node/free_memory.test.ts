@@ -47,7 +47,11 @@ test('a node that shares memory may take more than an equal part, and refuses wh
     collect: () => undefined,
   };
   const account = new MemoryAccount(1_000, clock, process, () => 1_000 - used.own - used.others);
-  const state = () => [roomFor('growth', account) <= 0, account.fits('queries', 100), account.limitBytes];
+  const state = () => [
+    roomFor('growth', account) <= 0,
+    roomFor('queries', account) > 100,
+    account.limitBytes,
+  ];
   assert.deepEqual(state(), [false, true, 650]);
   used.others = 500;
   clock.advance(1_000);

@@ -1,32 +1,58 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { roomFor } from '../lib/base/index.ts';
+import { reclaimRoomFor, roomFor } from '../lib/base/index.ts';
+import { Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import { MemoryAccount } from './memory_account.ts';
 import { defaultBudgets } from './memory_budgets.ts';
+import { ledgerTable } from './read_ledger.ts';
 
-/** A node with a limit of 100 bytes, and so with margins of 4. */
-function nodeWith(vacatedBytes = 0) {
+const mebibyte = 2 ** 20;
+
+const reserve = (account: MemoryAccount, isEssential = false): Reservation =>
+  new Reservation(
+    {
+      addPending: (bytes) => account.ledger.addPending(bytes),
+      addHeld: (bytes) => account.ledger.addHeld(bytes),
+      refusal: (bytes) => account.refusal(bytes, isEssential),
+    },
+    isEssential,
+  );
+
+/** Whether a read could take so many MiB. */
+function fits(account: MemoryAccount, work: 'queries' | 'essential', mebibytes: number): boolean {
+  const reservation = reserve(account, work === 'essential');
+  reservation.release();
+  try {
+    reservation.take(mebibytes * mebibyte);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** A node with a limit of 100 MiB, and so with margins of 4 MiB. */
+function nodeWith(vacatedMebibytes = 0) {
   const clock = new VirtualClock();
   const process = { used: 0, buffers: 0, heap: 0, cached: 0 };
-  const account = new MemoryAccount(100, clock, {
-    usedBytes: () => process.used + process.cached,
+  const account = new MemoryAccount(100 * mebibyte, clock, {
+    usedBytes: () => (process.used + process.cached) * mebibyte,
     threadBytes: () => 0,
     heapShare: () => process.heap,
-    bufferBytes: () => process.buffers,
+    bufferBytes: () => process.buffers * mebibyte,
     collect: () => undefined,
   });
   const dropCaches = (): void => {
     process.cached = 0;
   };
-  account.slack = { vacatedBytes: () => vacatedBytes, dropCaches };
+  account.slack = { vacatedBytes: () => vacatedMebibytes * mebibyte, dropCaches };
   const refusedAt = (now: Partial<typeof process>): string => {
     Object.assign(process, now);
     clock.advance(1_000);
     const refused = [
-      !account.fits('queries', 1) && 'queries',
-      roomFor('growth', account) <= 0 && 'series',
-      !account.fits('essential', 1) && 'rules',
+      !fits(account, 'queries', 1) && 'queries',
+      reclaimRoomFor('growth', account) <= 0 && 'series',
+      !fits(account, 'essential', 1) && 'rules',
     ];
     return refused.filter(Boolean).join();
   };
@@ -41,10 +67,107 @@ test('queries are refused first, then new series, then rules, and all are accept
   );
 });
 
+/** Two workers of a node with a limit of 100 MiB, of which 60 are in use. */
+function workers() {
+  const [clock, table] = [new VirtualClock(), ledgerTable(2)];
+  const process = { used: 60, calls: [] as string[] };
+  const memory = {
+    usedBytes: () => process.used * mebibyte,
+    threadBytes: () => 0,
+    heapShare: () => 0,
+    bufferBytes: () => 0,
+    collect: () => undefined,
+    collectLater: () => void process.calls.push('collect'),
+    trim: () => void process.calls.push('trim'),
+  };
+  const start = (row: number) => new MemoryAccount(100 * mebibyte, clock, memory, undefined, { table, row });
+  return { a: start(1), b: start(2), start, clock, process };
+}
+
+test('what one worker has reserved is not free for another, and counts once when it is resident', () => {
+  const { a, b, process } = workers();
+  const read = reserve(a);
+  read.take(15 * mebibyte);
+  assert.deepEqual([fits(b, 'queries', 8), fits(b, 'queries', 10)], [true, false]);
+  process.used += 15;
+  read.take(mebibyte);
+  assert.deepEqual([fits(b, 'queries', 7), fits(b, 'queries', 9)], [true, false]);
+  process.used -= 15;
+  read.release();
+  assert.equal(fits(b, 'queries', 23), true);
+});
+
+test('responses that are still arriving stay reserved while their read grows', () => {
+  const { a, b } = workers();
+  const read = reserve(a);
+  const [first] = [read.expect(10 * mebibyte), read.expect(10 * mebibyte)];
+  read.take(mebibyte);
+  assert.throws(() => read.expect(10 * mebibyte), /close to its memory limit/);
+  first();
+  assert.equal(b.ledger.pendingBytes, 11 * mebibyte);
+  read.release();
+  assert.equal(b.ledger.pendingBytes, 0);
+});
+
+test('a restarted worker has no reservations', () => {
+  const { a, b, start } = workers();
+  reserve(a).take(20 * mebibyte);
+  start(1);
+  assert.deepEqual([b.ledger.pendingBytes, b.ledger.queryBytes], [0, 0]);
+});
+
+test('new series may use up to 8% that queries hold, until five seconds after these have ended', () => {
+  const { a, b, clock, process } = workers();
+  const read = reserve(a);
+  read.take(20 * mebibyte);
+  const usedAt = (used: number, laterMs: number): number => {
+    process.used = used;
+    clock.advance(laterMs);
+    return b.usedBytes / mebibyte;
+  };
+  assert.deepEqual([usedAt(86, 60_000), b.mustQueriesGiveWay], [78, false]);
+  assert.deepEqual([usedAt(90, 1_000), b.mustQueriesGiveWay], [82, true]);
+  assert.throws(() => read.take(0), /close to its memory limit/);
+  read.release();
+  assert.deepEqual([usedAt(90, 3_000), usedAt(90, 2_500)], [82, 90]);
+});
+
+test('queries in all workers give way to a rule that needs their memory, and to no other', () => {
+  const { a, b, clock, process } = workers();
+  const read = reserve(a);
+  read.take(20 * mebibyte);
+  process.used = 80;
+  read.settle();
+  assert.throws(() => reserve(b, true).take(19 * mebibyte), { isBehindQueries: false });
+  assert.deepEqual([fits(b, 'essential', 15), fits(a, 'queries', 1)], [true, true]);
+  assert.throws(() => reserve(b, true).take(17 * mebibyte), { isBehindQueries: true });
+  assert.throws(() => read.take(mebibyte), /close to its memory limit/);
+  read.release();
+  process.used = 60;
+  assert.equal(fits(b, 'essential', 17), true);
+  clock.advance(6_000);
+  assert.equal(fits(a, 'queries', 1), true);
+});
+
+test('memory is collected and returned when large queries pause, and never by a reading', () => {
+  const { a, clock, process } = workers();
+  for (let i = 0; i < 20; i++) {
+    const read = reserve(a);
+    read.take(5 * mebibyte);
+    read.release();
+    clock.advance(500);
+  }
+  assert.deepEqual(process.calls, []);
+  clock.advance(60_000);
+  assert.deepEqual(process.calls, ['collect', 'trim']);
+  process.used = 95;
+  assert.deepEqual([a.usedBytes, process.calls.length], [95 * mebibyte, 2]);
+});
+
 test('a rule cannot take all that is free at once', () => {
   const { account, process } = nodeWith();
   process.used = 36;
-  assert.deepEqual([account.fits('essential', 29), account.fits('essential', 31)], [true, false]);
+  assert.deepEqual([fits(account, 'essential', 29), fits(account, 'essential', 31)], [true, false]);
 });
 
 test('a full heap refuses queries before rules', () => {
@@ -55,7 +178,7 @@ test('a full heap refuses queries before rules', () => {
 test('caches give way to work, and only then', () => {
   const { account, process, refusedAt } = nodeWith();
   assert.deepEqual([refusedAt({ used: 60, cached: 20 }), process.cached], ['', 20]);
-  assert.deepEqual([account.fits('queries', 10), process.cached], [true, 0]);
+  assert.deepEqual([fits(account, 'queries', 10), process.cached], [true, 0]);
 });
 
 test('a full node collects rarely, but before its garbage has filled a margin', () => {
@@ -75,6 +198,7 @@ test('a full node collects rarely, but before its garbage has filled a margin', 
   for (let step = 0; step < 100; step++) {
     garbage += 2;
     clock.advance(100);
+    account.reclaim();
     most = Math.max(most, account.usedBytes);
   }
   assert.deepEqual([most, collections], [918, 10]);
@@ -98,6 +222,7 @@ test('the garbage that a background collection has freed does not delay the next
   for (let step = 0; step < 100; step++) {
     clock.advance(20);
     garbage += 5;
+    account.reclaim();
     most = Math.max(most, account.usedBytes);
   }
   assert.equal(most, 925);

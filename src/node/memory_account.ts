@@ -1,4 +1,7 @@
-/** The account of the node's free bytes. Each thread has one, and all read the same process. */
+/**
+ * Tells a thread how much of the node's memory limit is free. Each thread has one account. All of them read the resident
+ * memory of the same process, and share one ledger of what reads have reserved.
+ */
 
 import { openSync, readSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
@@ -6,30 +9,40 @@ import {
   beginShrinking,
   type Capacity,
   type Clock,
+  collectAfterRead,
   type MemoryClass,
   type MemoryUse,
   marginBytes,
+  reclaimRoomFor,
   roomFor,
+  type Timer,
 } from '../lib/base/index.ts';
+import type { MemoryRefusal } from '../lib/promql/index.ts';
+import { returnFreedMemory } from './allocator.ts';
 import { freeMemoryBytes } from './free_memory.ts';
+import { type LedgerRow, type LedgerTable, ledgerTable, ReadLedger } from './read_ledger.ts';
 
-/** V8 ends a thread whose heap is full, however much memory the node has left. */
+/** V8 ends a thread whose heap is full, even if the node has free memory. So reads are refused at these shares of the heap. */
 const heapShareMax = { queries: 0.7, essential: 0.85 } as const;
-/** A reading is reused until the room that it found could have been taken at this rate. */
+/** A reading is reused for as long as it would take to fill the free memory at this rate: 100 ms with 200 MiB free. */
 const takenBytesPerMs = 2 ** 21;
-/** The bounds of that time, for the process's memory and for the machine's. */
+/** The shortest and longest reuse of a reading: `used` for the process's memory, and `free` for the machine's. */
 const reuseMs = { used: { min: 20, max: 500 }, free: { min: 50, max: 5_000 } } as const;
 const reuseMsOf = (roomBytes: number, { min, max }: { min: number; max: number }): number =>
   Math.min(max, Math.max(min, roomBytes / takenBytesPerMs));
-/** The other processes need headroom too: half of the free memory, up to this much. */
+/** With `--memory.shared`, the node leaves half of the machine's free memory to other processes, but no more than this. */
 const keptForOthersBytesMax = 256 * 2 ** 20;
-/** Forced collections are this many times their duration apart, so that they take little of a thread's time. */
+/** After a forced collection of 50 ms, the next one waits 20 times as long, so that they take 5% of the thread's time. */
 const collectionSpacing = 20;
-/** They come sooner once the thread has grown by this share of a margin, or garbage would fill the margins. */
+/** Garbage of this share of a margin is collected without that wait, because it would soon fill the margins. */
 const garbageShare = 1 / 2;
-/** Collecting a larger heap at once would hold the thread for too long. */
+/** A larger heap is collected in the background, because a full stop would block the thread for too long. */
 const collectedAtOnceBytesMax = 96 * 2 ** 20;
 const backgroundSpacingMs = 2_000;
+/** A collection in the background has usually ended after this long. */
+const backgroundCollectionMs = 1_500;
+/** New series may use up to this many margins that queries still hold. With more, the node could reach its limit before the queries end. */
+const lentMarginsMax = 2;
 
 interface ProcessMemory {
   usedBytes(): number;
@@ -39,8 +52,12 @@ interface ProcessMemory {
   threadBytes(): number;
   /** How full this thread's JavaScript heap is, from 0 to 1. */
   heapShare(): number;
-  /** Frees this thread's garbage, or only begins to. */
+  /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
   collect(): 'begun' | undefined;
+  /** Begins a collection that does not stop the thread. */
+  collectLater?(): void;
+  /** Gives freed memory back to the system. */
+  trim?(): void;
 }
 
 /** Stays open, because opening it costs more than reading it. */
@@ -80,47 +97,81 @@ const processMemory: ProcessMemory = {
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     return undefined;
   },
+  collectLater: collectAfterRead,
+  trim: returnFreedMemory,
 };
 
-export function memoryAccount(capBytes: number, isShared: boolean | undefined, clock: Clock): MemoryAccount {
-  return new MemoryAccount(capBytes, clock, processMemory, isShared === true ? freeMemoryBytes : undefined);
+export interface MemorySettings {
+  readonly memoryLimitBytes?: number;
+  readonly isMemoryShared?: boolean;
+  readonly readLedger?: LedgerTable;
+  readonly layout: { readonly workers: number };
 }
 
-/** What the parts of a thread hold without needing it. */
+/** The account of the control thread, or of the worker with that index. Undefined without a memory limit. */
+export function memoryAccount(
+  { memoryLimitBytes, isMemoryShared, readLedger: table }: MemorySettings,
+  thread: 'control' | number,
+  clock: Clock,
+): MemoryAccount | undefined {
+  if (memoryLimitBytes === undefined) return undefined;
+  const readFreeBytes = isMemoryShared === true ? freeMemoryBytes : undefined;
+  const row = table && { table, row: thread === 'control' ? 0 : thread + 1 };
+  return new MemoryAccount(memoryLimitBytes, clock, processMemory, readFreeBytes, row);
+}
+
+/** Memory that a thread holds but can do without. */
 interface Slack {
-  /** The memory that deleted shards have left. The process keeps it, and new series reuse it. */
+  /** The memory that shards left when they moved away. The process keeps it, and new series reuse it. */
   vacatedBytes(): number;
   dropCaches?(): void;
+}
+
+interface Reading {
+  /** Includes `queryBytes`. */
+  readonly usedBytes: number;
+  readonly queryBytes: number;
+  readonly untilMs: number;
 }
 
 export class MemoryAccount implements MemoryUse {
   /** The limit if no other process takes any memory. */
   readonly capBytes: number;
+  readonly ledger: ReadLedger;
   slack: Slack = { vacatedBytes: () => 0 };
   readonly #readFreeBytes: (() => number) | undefined;
   #shared = { freeBytes: Number.POSITIVE_INFINITY, usedBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   readonly #clock: Clock;
   readonly #process: ProcessMemory;
-  /** At the last question of a query. Its buffers include the freed ones that were still resident. */
+  /** The sizes when a query last asked for memory. `bufferBytes` includes freed buffers that were still resident. */
   #last = { usedBytes: 0, bufferBytes: 0 };
-  #usedBytes = 0;
-  #readAgainMs = Number.NEGATIVE_INFINITY;
-  /** The least size since the last forced collection, because one in the background frees its garbage later. */
+  #reading: Reading = { usedBytes: 0, queryBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
+  #reclaimAgainMs = Number.NEGATIVE_INFINITY;
+  /** `threadBytes` is the smallest size since the last forced collection. A background collection reaches it only later. */
   #collected = { threadBytes: 0, againMs: Number.NEGATIVE_INFINITY };
+  /** What this thread's queries have taken since their garbage was last collected. */
+  #queryGarbageBytes = 0;
+  #trimTimer: Timer | undefined;
 
   constructor(
     capBytes: number,
     clock: Clock,
     memory: ProcessMemory = processMemory,
     readFreeBytes?: () => number,
+    row: LedgerRow = { table: ledgerTable(0), row: 0 },
   ) {
     this.capBytes = capBytes;
     this.#clock = clock;
     this.#process = memory;
     this.#readFreeBytes = readFreeBytes;
+    this.ledger = new ReadLedger(row, {
+      clock,
+      garbageBytesMax: marginBytes(capBytes),
+      onPeriod: (takenBytes) => this.#collectAfterQueries(takenBytes),
+    });
   }
 
-  /** A fixed part of shared memory would refuse work that fits, so the limit is what the node has and what is free. */
+  /** With `--memory.shared`, the limit is what the node uses plus what is free on the machine, if that is below the cap. */
   get limitBytes(): number {
     return Math.min(this.capBytes, this.sharedFreeBytes + this.#shared.usedBytes);
   }
@@ -136,56 +187,89 @@ export class MemoryAccount implements MemoryUse {
     return this.#shared.freeBytes;
   }
 
-  /** By a recent reading, which is cheap enough for the write path. */
+  /** The memory in use, without that of queries. It comes from a recent reading, which is cheap enough for the write path. */
   get usedBytes(): number {
+    const { usedBytes, queryBytes } = this.#recentReading();
+    return usedBytes - Math.min(queryBytes, lentMarginsMax * marginBytes(this.limitBytes));
+  }
+
+  /** Whether rules or new series need the memory that queries hold. */
+  get mustQueriesGiveWay(): boolean {
+    this.#recentReading();
+    return this.ledger.isRuleWaiting || this.#room('growth') <= 0;
+  }
+
+  /** If there is no room for that class of work, empties this thread's caches and collects its garbage. Cheap otherwise. */
+  reclaim(work: MemoryClass = 'growth'): void {
+    this.#recentReading();
+    if (this.#room(work) > 0) return;
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs >= this.#readAgainMs) {
-      this.#readAgainMs = nowMs + reuseMs.used.min;
-      // Garbage and caches must not make the reading look as if new series had to be rationed.
-      this.#holds(() => this.#read('growth') > 0);
-      this.#readAgainMs = nowMs + reuseMsOf(roomFor('queries', this.#use), reuseMs.used);
-    }
-    return this.#usedBytes;
+    if (nowMs < this.#reclaimAgainMs) return;
+    this.#reclaimAgainMs = nowMs + reuseMs.used.min;
+    if (this.#free()) this.#read();
   }
 
-  get #use(): MemoryUse {
-    return { limitBytes: this.limitBytes, usedBytes: this.#usedBytes };
+  /**
+   * Decides by a new reading whether a read may allocate `bytes`, which it has already added to the ledger's pending bytes.
+   * Caches and garbage are freed before a refusal.
+   */
+  refusal(bytes: number, isEssential: boolean): MemoryRefusal | undefined {
+    if (!isEssential && this.ledger.isRuleWaiting) return 'full';
+    const decide = () => (isEssential ? this.#refusalOfRule(bytes) : this.#refusalOfQuery());
+    let refusal = decide();
+    if (refusal !== undefined && this.#free()) refusal = decide();
+    if (refusal === 'queries') this.ledger.noteWaitingRule();
+    return refusal;
   }
 
-  /** Whether the thread may take so many more bytes, by a new reading. */
-  fits(work: keyof typeof heapShareMax, bytes: number): boolean {
-    return this.#holds(() => {
-      // Nothing but the last margin is left behind a rule, so one request of it gets only half of the room.
-      const roomBytes = work === 'queries' ? this.#roomForQueries() : this.#read(work) / 2;
-      return bytes < roomBytes && this.#process.heapShare() <= heapShareMax[work];
-    });
+  #refusalOfQuery(): MemoryRefusal | undefined {
+    const fits = this.ledger.pendingBytes < this.#roomForQueries();
+    return fits && this.#process.heapShare() <= heapShareMax.queries ? undefined : 'full';
   }
 
-  /** Takes a new reading, and returns the room for that class. */
-  #read(work: MemoryClass): number {
+  #refusalOfRule(bytes: number): MemoryRefusal | undefined {
+    const { queryBytes } = this.#read();
+    const roomBytes = this.#room('essential') - (this.ledger.pendingBytes - bytes);
+    // Only 4% of the limit is left when rules have taken their room, so one allocation gets at most half of that room.
+    if (2 * bytes >= roomBytes + queryBytes) return 'full';
+    if (bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
+    return queryBytes > 0 ? 'queries' : 'full';
+  }
+
+  /** By the latest reading, in which the memory of queries counts as used. */
+  #room(work: MemoryClass): number {
+    return roomFor(work, { limitBytes: this.limitBytes, usedBytes: this.#reading.usedBytes });
+  }
+
+  #recentReading(): Reading {
+    return this.#clock.monotonicMs() < this.#reading.untilMs ? this.#reading : this.#read();
+  }
+
+  #read(): Reading {
     const [residentBytes, { limitBytes }] = [this.#process.usedBytes(), this];
-    // Counted as used, vacated memory would keep a node full that has given shards away. Buffers cannot use it, so
-    // it replaces at most half of each margin.
+    // Vacated memory counts as free, or a node that has given shards away would stay full. Only new series can reuse it,
+    // so it counts for no more than the memory that is really free.
     const freeBytes = Math.max(0, limitBytes - residentBytes);
-    this.#usedBytes = residentBytes - Math.min(this.slack.vacatedBytes(), residentBytes / 2, freeBytes);
-    return roomFor(work, { limitBytes, usedBytes: this.#usedBytes });
+    const usedBytes = residentBytes - Math.min(this.slack.vacatedBytes(), residentBytes / 2, freeBytes);
+    const roomBytes = roomFor('queries', { limitBytes, usedBytes });
+    const untilMs = this.#clock.monotonicMs() + reuseMsOf(roomBytes, reuseMs.used);
+    this.#reading = { usedBytes, queryBytes: Math.min(this.ledger.queryBytes, usedBytes), untilMs };
+    return this.#reading;
   }
 
-  /** Freed buffers often stay resident in the allocator. Counted as used, they would block queries after every burst. */
+  /** Until they are trimmed, freed buffers stay resident. Queries can reuse those, so they count as room. */
   #roomForQueries(): number {
-    const roomBytes = this.#read('queries');
-    const use = this.#use;
+    const { usedBytes } = this.#read();
     const bufferBytes = this.#process.bufferBytes();
-    const returnedBytes = Math.max(0, this.#last.usedBytes - use.usedBytes);
+    const returnedBytes = Math.max(0, this.#last.usedBytes - usedBytes);
     const reusableBytes = Math.max(0, this.#last.bufferBytes - bufferBytes - returnedBytes);
-    this.#last = { usedBytes: use.usedBytes, bufferBytes: bufferBytes + reusableBytes };
-    // That is an estimate, for which no new series may be refused.
-    return Math.min(roomBytes + reusableBytes, roomFor('growth', use));
+    this.#last = { usedBytes, bufferBytes: bufferBytes + reusableBytes };
+    // That is only an estimate, so it never takes queries past the point where new series are rationed.
+    return Math.min(this.#room('queries') + reusableBytes, this.#room('growth'));
   }
 
-  /** Before work is refused, the caches give way and the garbage is collected. */
-  #holds(fits: () => boolean): boolean {
-    if (fits()) return true;
+  /** Empties the caches and collects the garbage, unless that was done a moment ago. Returns whether memory is free now. */
+  #free(): boolean {
     const startMs = this.#clock.monotonicMs();
     const threadBytes = this.#process.threadBytes();
     this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
@@ -194,21 +278,43 @@ export class MemoryAccount implements MemoryUse {
     if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
     this.slack.dropCaches?.();
     const isBegun = this.#process.collect() === 'begun';
+    if (isBegun) this.#trimLater();
+    else this.#process.trim?.();
     const spacingMs = isBegun
       ? backgroundSpacingMs
       : (this.#clock.monotonicMs() - startMs) * collectionSpacing;
     this.#collected = { threadBytes: this.#process.threadBytes(), againMs: startMs + spacingMs };
-    // A collection in the background has freed nothing yet.
-    return !isBegun && fits();
+    return !isBegun;
+  }
+
+  /** When the queries of a node that is over half full pause for a second, their garbage is collected. V8 could wait for minutes. */
+  #collectAfterQueries(takenBytes: number): void {
+    this.#queryGarbageBytes += takenBytes;
+    const { limitBytes } = this;
+    if (takenBytes > 0 || this.#queryGarbageBytes < garbageShare * marginBytes(limitBytes)) return;
+    this.#queryGarbageBytes = 0;
+    if (this.#read().usedBytes <= limitBytes / 2) return;
+    this.#process.collectLater?.();
+    this.#trimLater();
+  }
+
+  #trimLater(): void {
+    this.#trimTimer ??= this.#clock.after(backgroundCollectionMs, () => {
+      this.#trimTimer = undefined;
+      this.#process.trim?.();
+    });
   }
 }
 
-/** Shares of the limit. The least keeps the samples of stored series coming, and more than the most would only wait inside. */
+/**
+ * Shares of the memory limit. Bodies in flight always get 1/64, so that a full node still stores samples. They never get more
+ * than 1/8, because further bodies would only wait for CPU time. A single body may take 1/4.
+ */
 const bodyShare = { min: 1 / 64, max: 1 / 8, ofOne: 1 / 4 } as const;
-/** A body is copied on its way. */
+/** A body takes about three times its size while it is decompressed and decoded. */
 const bodyCopies = 3;
 
-/** The memory for bodies in flight, in one of `threads`. A body beyond `bodyBytesMax` can never fit. */
+/** The memory for request or scrape bodies in flight, in one of `threads`. A body above `bodyBytesMax` can never fit. */
 export function bodyMemory(
   account: MemoryAccount | undefined,
   threads = 1,
@@ -219,7 +325,7 @@ export function bodyMemory(
     bodyBytesMax: Math.floor(account.capBytes * ofOne),
     get size(): number {
       const { limitBytes } = account;
-      const bytes = Math.max(min * limitBytes, roomFor('series', account) / bodyCopies);
+      const bytes = Math.max(min * limitBytes, reclaimRoomFor('series', account) / bodyCopies);
       return Math.min(max * limitBytes, bytes / threads);
     },
   };

@@ -92,7 +92,10 @@ export class PeerRequests {
       case compareKind:
         return deletionFence.pass(() => compare(request.payload), request.lastDeletion);
       default:
-        return deletionFence.pass(() => executions.run(request, context.signal), request.lastDeletion);
+        return deletionFence.pass(
+          () => executions.run(request, context.signal, context.whenSent),
+          request.lastDeletion,
+        );
     }
   }
 

@@ -7,7 +7,7 @@ import {
   type EntranceObserver,
   endOfTurn,
   type MemoryUse,
-  roomFor,
+  reclaimRoomFor,
   type Ticket,
   unlimitedMemory,
 } from '../../lib/base/index.ts';
@@ -110,14 +110,17 @@ export class ScrapeAdmission {
         const atMs = this.#clock.monotonicMs();
         const grownBytes = growth.bytes * 0.5 ** ((atMs - growth.atMs) / growthHalfLifeMs);
         // The more a job has grown lately, the sooner it is stopped.
-        const roomBytes = Math.max(roomFor('growth', this.#use), roomFor('series', this.#use) - grownBytes);
+        const roomBytes = Math.max(
+          reclaimRoomFor('growth', this.#use),
+          reclaimRoomFor('series', this.#use) - grownBytes,
+        );
         const isSmallJob = grownBytes + bytes <= growthBytesMin;
         if (!isSmallJob && bytes + promisedBytes > roomBytes) return false;
         growth = { bytes: grownBytes + bytes, atMs };
         return true;
       },
-      mayResume: (bytes) => bytes <= roomFor('essential', this.#use),
-      mayCache: (bytes) => bytes <= roomFor('series', this.#use),
+      mayResume: (bytes) => bytes <= reclaimRoomFor('essential', this.#use),
+      mayCache: (bytes) => bytes <= reclaimRoomFor('series', this.#use),
       refused: (bodyBytes) => this.#observer?.refused({ source, cost: requestBytes + bodyBytes }),
     };
   }

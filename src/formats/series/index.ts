@@ -18,5 +18,11 @@ export {
   writeLabelTableInSteps,
 } from './label_table.ts';
 export { Column, withoutBuckets } from './needed_columns.ts';
-export { decodeSeries, decodeSeriesInSteps, encodeSeries, encodeSeriesInSteps } from './series.ts';
+export {
+  decodeSeries,
+  decodeSeriesInSteps,
+  encodedSeriesBytes,
+  encodeSeries,
+  encodeSeriesInSteps,
+} from './series.ts';
 export { byteColumn, everyStep, floatCells, floatColumn, seriesObjectBytes } from './short_columns.ts';

@@ -39,6 +39,16 @@ export function encodeSeries(series: readonly SeriesColumns[], unneeded = 0): Ui
   return atOnce(encodeSeriesInSteps(series, unneeded));
 }
 
+/** About how many bytes `encodeSeries` writes. */
+export function encodedSeriesBytes(series: readonly SeriesColumns[], unneeded = 0): number {
+  const sampleBytes = (unneeded & Column.values) === 0 ? 10 : 2;
+  let bytes = 0;
+  for (const { timestamps, histograms } of series)
+    bytes +=
+      64 + timestamps.length * sampleBytes + (unneeded & Column.buckets ? 0 : (histograms?.bytes ?? 0));
+  return bytes;
+}
+
 export function* encodeSeriesInSteps(
   series: readonly SeriesColumns[],
   unneeded = 0,

@@ -9,6 +9,7 @@ export {
   type MemoryClass,
   type MemoryUse,
   marginBytes,
+  reclaimRoomFor,
   roomFor,
   unlimitedMemory,
 } from './admission/memory_room.ts';

@@ -14,15 +14,18 @@ export class QueryError extends CodedError {
   readonly errorType: QueryErrorType;
   /** The limit that the query has exceeded. Unlike the error's class, it also arrives from another node. */
   readonly limit: QueryLimit | undefined;
+  /** A rule was refused memory that queries hold. They give it back within seconds, so the rule should try again. */
+  readonly isBehindQueries: boolean;
 
   constructor(
     errorType: QueryErrorType,
     message: string,
-    options?: { cause?: unknown; limit?: QueryLimit | undefined },
+    options?: { cause?: unknown; limit?: QueryLimit | undefined; isBehindQueries?: boolean | undefined },
   ) {
     super(errorType, message, options);
     this.errorType = errorType;
     this.limit = options?.limit;
+    this.isBehindQueries = options?.isBehindQueries === true;
   }
 }
 
@@ -116,11 +119,11 @@ export function lineAndColumn(text: string, offset: number): { line: number; col
 
 export class NodeMemoryError extends QueryError {
   override readonly name = 'NodeMemoryError';
-  constructor() {
+  constructor(isBehindQueries = false) {
     super(
       'execution',
       'query refused because a node is close to its memory limit (--memory.limit); retry, or select fewer series or steps',
-      { limit: 'memory' },
+      { limit: 'memory', isBehindQueries },
     );
   }
 }

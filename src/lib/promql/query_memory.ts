@@ -2,14 +2,13 @@
 
 import { collectAfterRead } from '../base/index.ts';
 import { labelCache } from '../model/index.ts';
-import { BatchTooLargeError, MemoryLimitError, NodeMemoryError } from './errors.ts';
+import { BatchTooLargeError, MemoryLimitError } from './errors.ts';
+import { grantBytes, type Reservation } from './reservation.ts';
 
 /** Counts bytes before they are allocated; a negative number releases them. Throws a QueryError above a limit. */
 export type Charge = (bytes: number) => void;
 
-/** A query below this size is light and always runs. A larger one asks the node each time it has grown by as much. */
-const grantBytes = 2 * 1024 * 1024;
-/** So much released memory, as of a batch, may be used again without asking. Other reads may have taken the rest. */
+/** A read may use this much released memory again without a new reservation, as it does for its next batch. */
 const keptGrantBytes = 64 * 2 ** 20;
 
 /** A collection has to mark the whole label cache, so a read must leave that much more garbage to be worth one. */
@@ -27,20 +26,35 @@ export async function collectingAfter<T>(read: () => Promise<T>): Promise<T> {
   }
 }
 
-export function queryMemory(bytesMax: number, hasRoom: (moreBytes: number) => boolean = () => true): Charge {
+/** Counts against `bytesMax`, and reserves what the read takes beyond its first 2 MiB. */
+export function queryMemory(bytesMax: number, reservation: Reservation): Charge {
   let held = 0;
   let granted = grantBytes;
+  let isLarge = false;
+  /** Released bytes that were taken again since the node was last asked. */
+  let reused = 0;
   return (bytes) => {
     held += bytes;
     if (bytes < 0) {
-      granted = Math.min(granted, held + keptGrantBytes);
+      const kept = Math.min(granted, held + keptGrantBytes);
+      if (kept < granted) reservation.giveBack(granted - kept);
+      granted = kept;
       return;
     }
     if (held > bytesMax) throw new MemoryLimitError(bytesMax);
-    if (held <= granted) return;
-    if (!hasRoom(bytes + grantBytes)) throw new NodeMemoryError();
+    if (held <= granted) {
+      reused += bytes;
+      if (!isLarge || reused <= grantBytes) return;
+      // Released memory may still be resident as garbage, so the read ends here if the node has filled up meanwhile.
+      reused = 0;
+      reservation.take(0);
+      return;
+    }
+    reservation.take(held + grantBytes - granted);
     if (granted < largeBytes() && held + grantBytes >= largeBytes()) largeReads++;
     granted = held + grantBytes;
+    isLarge = true;
+    reused = 0;
   };
 }
 

@@ -79,10 +79,7 @@ export function createContext(environment: Environment): NodeContext {
   const { flags, settings, random, log, registry } = environment;
   const clock = new NodeClock(environment.clock);
   const deps = { clock, random, log, registry };
-  const memory =
-    settings.memoryLimitBytes === undefined
-      ? undefined
-      : memoryAccount(settings.memoryLimitBytes, settings.isMemoryShared, clock);
+  const memory = memoryAccount(settings, 'control', clock);
   const queryMetrics = new QueryMetrics(registry, flags.queryMaxConcurrency);
   return {
     ...environment,

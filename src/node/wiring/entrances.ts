@@ -53,6 +53,13 @@ export function createEntrances(
     uploads: new Entrance({ clock, capacity: memory, observer: overloadReporter('uploads', deps) }),
     unretriedUploads: new Entrance({ clock, capacity: memory, observer: overloadReporter('uploads', deps) }),
     responses: new Entrance({ clock, capacity: memory }),
+    reserveResponse:
+      account &&
+      ((bytes) => {
+        account.ledger.addHeld(bytes);
+        return () => account.ledger.addHeld(-bytes);
+      }),
+    mustQueriesGiveWay: () => account?.mustQueriesGiveWay === true,
     alerts: timed('alerts', 500, mebibyte),
     pushes: timed('pushes', 300, mebibyte / 4),
     writes: timed('writes', 300, 4 * mebibyte * workers),

@@ -1,10 +1,10 @@
 /** Reports the node's memory account: to the status, and to the owners of the shards that this node follows. */
-import { Gauge, type Problem, Problems, repeat, roomFor } from '../../lib/base/index.ts';
+import { Gauge, type Problem, Problems, reclaimRoomFor, repeat, roomFor } from '../../lib/base/index.ts';
 import type { MemoryAccount } from '../memory_account.ts';
 import type { ClusterContext } from './context.ts';
 
 const intervalMs = 500;
-/** A collection often ends the pressure for a moment. */
+/** A garbage collection often ends the pressure for a moment, so the owners keep rationing for this long. */
 const calmMs = 10_000;
 const logIntervalMs = 60_000;
 
@@ -22,8 +22,9 @@ export function wireMemory({ memory, cluster, workers, clock, log, registry, onS
   let [isMemoryLow, lowUntilMs, logAgainMs] = [false, 0, 0];
   const timer = repeat(clock, intervalMs, () => {
     const nowMs = clock.monotonicMs();
-    // A margin before this node rations its own series, because the news takes seconds to reach the owners.
-    const isLow = roomFor('queries', memory) <= 0;
+    // Gossip takes seconds, so the owners are told at 84%, before this node rations its own series at 88%.
+    // The memory that queries hold does not count here, so no query makes an owner refuse a series.
+    const isLow = reclaimRoomFor('queries', memory) <= 0;
     if (isLow) lowUntilMs = nowMs + calmMs;
     if (isLow && nowMs >= logAgainMs) {
       logAgainMs = nowMs + logIntervalMs;

@@ -11,36 +11,33 @@ import {
   refusalReporter,
 } from '../../lib/base/index.ts';
 import { labelCache } from '../../lib/model/index.ts';
+import type { NodeMemory } from '../../lib/promql/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
-import { bodyMemory, type MemoryAccount, memoryAccount } from '../memory_account.ts';
+import { bodyMemory, type MemoryAccount, type MemorySettings, memoryAccount } from '../memory_account.ts';
 
 interface MemoryGuard {
   readonly quotas: SeriesQuotas;
-  readonly hasRoom: (moreBytes: number, isEssential: boolean) => boolean;
+  readonly reads?: NodeMemory;
   readonly scrapeMemory?: ScrapeMemory;
   readonly memory?: MemoryAccount;
   readonly reserve?: SeriesReserve;
-}
-
-interface MemorySettings {
-  readonly memoryLimitBytes?: number;
-  readonly isMemoryShared?: boolean;
-  readonly layout: { readonly workers: number };
 }
 
 /** What an ordinary series takes in the head. */
 const seriesBytes = 600;
 
 export function guardMemory(
+  workerIndex: number,
   view: ClusterView,
-  { memoryLimitBytes: limitBytes, isMemoryShared, layout }: MemorySettings,
+  settings: MemorySettings,
   { clock, log, registry }: { readonly clock: Clock; readonly log: Logger; readonly registry: Registry },
 ): MemoryGuard {
   const quotas = new SeriesQuotas(clock, refusalReporter({ clock, log, registry }));
   reportRefusals(quotas, registry);
-  if (limitBytes === undefined) return { hasRoom: () => true, quotas };
-  const memory = memoryAccount(limitBytes, isMemoryShared, clock);
+  const memory = memoryAccount(settings, workerIndex, clock);
+  if (memory === undefined) return { quotas };
+  const { layout } = settings;
   const refusedQueries = new Counter({
     name: 'torchring_memory_refused_queries_total',
     help: 'Queries and query fragments refused because the node was close to its memory limit.',
@@ -48,7 +45,7 @@ export function guardMemory(
   });
   const reserve = new SeriesReserve({
     clock,
-    // The one margin between the room of all sources and that of those that grow slowly.
+    // The reserve is one margin: from 88% of the limit, where rationing begins, to 92%.
     get series(): number {
       return Math.ceil(marginBytes(memory.limitBytes) / seriesBytes / layout.workers);
     },
@@ -56,17 +53,21 @@ export function guardMemory(
     isFollowerLow: () => view.state.isFollowerMemoryLow === true,
   });
   reportRefusals(reserve, registry);
-  // The control thread reports a lack of memory. This thread's caches and garbage must not pass for one.
+  // The control thread reports memory pressure. This worker first frees its caches and garbage, so that they cause no report.
   Problems.of(registry).watch(() => {
-    memory.fits('queries', 0);
+    memory.reclaim('queries');
     return [];
   });
   return {
     memory,
-    hasRoom: (moreBytes, isEssential) => {
-      const hasRoom = memory.fits(isEssential ? 'essential' : 'queries', moreBytes);
-      if (!hasRoom) refusedQueries.inc();
-      return hasRoom;
+    reads: {
+      addPending: (bytes) => memory.ledger.addPending(bytes),
+      addHeld: (bytes) => memory.ledger.addHeld(bytes),
+      refusal: (bytes, isEssential) => {
+        const refusal = memory.refusal(bytes, isEssential);
+        if (refusal !== undefined) refusedQueries.inc();
+        return refusal;
+      },
     },
     scrapeMemory: { bodies: bodyMemory(memory, layout.workers), use: memory },
     reserve,
@@ -74,7 +75,7 @@ export function guardMemory(
   };
 }
 
-/** The other workers have probably given away as many series as this one. */
+/** A worker knows only its own vacated memory, and assumes that the other workers have as much. */
 export function slackOf(
   hosted: HostedShards,
   results: { clear(): void },

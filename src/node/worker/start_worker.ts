@@ -27,7 +27,7 @@ import {
   NodeClock,
   type Random,
   Registry,
-  roomFor,
+  reclaimRoomFor,
   unlimitedMemory,
 } from '../../lib/base/index.ts';
 import { CallHandlers, callThread } from '../../lib/calls/index.ts';
@@ -112,6 +112,7 @@ import {
   type StoreFiles,
   type StoreSettings,
 } from '../../storage/tsdb/index.ts';
+import type { LedgerTable } from '../read_ledger.ts';
 import { maintainLabelCache } from './label_cache_upkeep.ts';
 import { guardMemory, slackOf } from './memory_guard.ts';
 
@@ -138,6 +139,8 @@ export interface WorkerSettings {
   /** The limit of the whole process. Default: none. */
   readonly memoryLimitBytes?: number;
   readonly isMemoryShared?: boolean;
+  /** What the reads of all threads have reserved. Absent: each thread sees only its own. */
+  readonly readLedger?: LedgerTable;
   /** The listener for streams from other nodes' workers; absent if there is none. */
   readonly listener?: ListenerOptions;
   readonly features: EngineFeatures;
@@ -200,7 +203,7 @@ export async function startWorker(
   const { layout, nodeId, version, limits, features, minInSync } = settings;
   const { timeoutMs: queryTimeoutMs, memoryMax = 0 } = limits;
   const view = new ClusterView(nodeId, layout.shards, clock);
-  const { hasRoom, memory, reserve, quotas, scrapeMemory } = guardMemory(view, settings, {
+  const { reads, memory, reserve, quotas, scrapeMemory } = guardMemory(index, view, settings, {
     clock,
     log,
     registry,
@@ -227,7 +230,7 @@ export async function startWorker(
   const peers = new PeerChannel(view, connections, tracer);
   const replicasFor = (deadlineMs: number, query?: AskingQuery): RemoteReplicas =>
     new RemoteReplicas({ view, hosted, clock, peers }, deadlineMs, query);
-  const engine = new Engine({ limits, features, clock, hasRoom });
+  const engine = new Engine({ limits, features, clock, memory: reads });
   const [select, totals] = [selector(replicasFor, engine), totalsDeps(view, thread, shared)];
   const router = new Router(view, hosted, peers, clock, select, minInSync, log, totals);
   const moves = new Moves(view, hosted, shared);
@@ -242,7 +245,8 @@ export async function startWorker(
     unlistedFromMs,
   });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
-  const spareBytes = (): number => Math.max(0, roomFor('growth', memory ?? unlimitedMemory)) / layout.workers;
+  const spareBytes = (): number =>
+    Math.max(0, reclaimRoomFor('growth', memory ?? unlimitedMemory)) / layout.workers;
   const replication = new Replication(view, hosted, {
     ...sharding,
     system,

@@ -10,6 +10,7 @@ import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { defaultBudgets, memoryLimitBytes } from '../memory_budgets.ts';
 import { readSecret } from '../peers/cluster_secret.ts';
+import { ledgerTable } from '../read_ledger.ts';
 import { layoutOf, openDataDirectory } from '../storage/data_directory.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
 import { version } from '../version.ts';
@@ -64,6 +65,7 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     },
     memoryLimitBytes: memoryLimitBytes(flags.memoryLimitBytes),
     isMemoryShared: flags.memoryShared,
+    readLedger: ledgerTable(workers),
     blockCacheBytes: defaultBudgets(flags.memoryLimitBytes).blockCacheBytes,
     queryCacheBytes: flags.queryCacheBytes,
     listener: {

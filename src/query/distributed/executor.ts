@@ -1,8 +1,8 @@
 /** The executor's side of a query: runs a payload over the requested shards of a worker. */
 
-import { encodeLabelSets, encodeSeriesInSteps } from '../../formats/series/index.ts';
+import { encodedSeriesBytes, encodeLabelSets, encodeSeriesInSteps } from '../../formats/series/index.ts';
 import { inSlices, type ReadBudget, type Steps } from '../../lib/base/index.ts';
-import { type HistogramUse, MemoryScope } from '../../lib/promql/index.ts';
+import { type HistogramUse, MemoryScope, type Reservation } from '../../lib/promql/index.ts';
 import {
   bytesOfSeries,
   type Engine,
@@ -29,6 +29,8 @@ export interface ExecutionContext {
   readonly engine: Engine;
   readonly shards: LocalShards;
   readonly shardOf: ShardOf;
+  /** Begins the reservation of this request. Absent if its memory is not recorded. */
+  readonly reserve?: (isEssential: boolean) => Reservation;
   /** Called with the caller's deadline in milliseconds. */
   readonly startDeadline: (deadlineMs: number) => void;
   /** Throws StaleTableError when the shards have moved since `tableVersion`. */
@@ -45,7 +47,16 @@ type LookupPart = Extract<Payload['part'], { case: 'series' }>['value'];
 /** Returns the response payload. Rejects with QueryError, StaleTableError, or on a malformed payload. */
 export async function execute(
   payload: Uint8Array,
-  { engine, shards: all, shardOf, startDeadline, checkTable, watchedShards, lacks }: ExecutionContext,
+  {
+    engine,
+    shards: all,
+    shardOf,
+    startDeadline,
+    checkTable,
+    watchedShards,
+    lacks,
+    reserve,
+  }: ExecutionContext,
   signal: AbortSignal,
 ): Promise<Uint8Array> {
   const { tableVersion, deadlineMs, part, tellsShards, scope, assumedRules: rules } = decodePayload(payload);
@@ -55,16 +66,19 @@ export async function execute(
   const shards = selectors.length === 0 ? all : scopedShards(all, selectors);
   const checked = rules.length === 0 ? shards : checkedStorage(shards, { rules, shardOf });
   const storage = (tellsShards ? watchedShards?.(checked) : undefined) ?? checked;
+  const isEssential = (part.case === 'select' || part.case === 'partial') && part.value.isEssential;
+  const reservation = reserve?.(isEssential);
   switch (part.case) {
     case 'select': {
       const memoryMax = Number(part.value.memoryMax);
-      const { pace, charge } = engine.budgetFor(signal, { memoryMax, isEssential: part.value.isEssential });
+      const { pace, charge } = engine.budgetFor(signal, { memoryMax, isEssential, reservation });
       const memory = new MemoryScope(charge);
       const series = await storage.select(
         { ...selectRequestOf(part.value), charge: memory.charge, pace },
         signal,
       );
       memory.resize(bytesOfSeries(series));
+      reservation?.takeBuffer(encodedSeriesBytes(series, part.value.unneeded));
       return inSlices(encodeSeriesInSteps(series, part.value.unneeded), pace);
     }
     case 'partial': {
@@ -74,7 +88,8 @@ export async function execute(
       const limits = {
         lookbackMs: Number(lookbackMs),
         samplesMax: Number(samplesMax),
-        isEssential: part.value.isEssential,
+        isEssential,
+        reservation,
         ...(memoryMax === 0 ? {} : { memoryMax }),
       };
       const range = {
@@ -93,13 +108,16 @@ export async function execute(
         sides,
         reportedLabels: part.value.reportedLabels,
       });
+      reservation?.takeBuffer(
+        partial.state.groups.size * partial.state.setup.steps * Float64Array.BYTES_PER_ELEMENT,
+      );
       return inSlices(encodePartialInSteps(partial), engine.budgetFor(signal, limits).pace);
     }
     case 'series':
     case 'labelNames':
     case 'labelValues':
     case 'exemplars': {
-      const budget = engine.budgetFor(signal);
+      const budget = engine.budgetFor(signal, { reservation });
       return inSlices(await lookUp(part.case, part.value, shards, budget), budget.pace);
     }
     case 'presence':

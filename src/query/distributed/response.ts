@@ -31,6 +31,7 @@ interface WireError {
   readonly message: string;
   readonly errorType?: QueryErrorType;
   readonly limit?: QueryError['limit'];
+  readonly isBehindQueries?: true;
   readonly asked?: number;
   readonly known?: number;
   readonly misplaced?: Misplaced;
@@ -76,7 +77,10 @@ function wireOf(error: unknown): WireError {
   const { code, message } = error;
   if (error instanceof SeriesApartError) return { code: seriesApart, message };
   if (error instanceof MisplacedSeriesError) return { code, message, misplaced: error.misplaced };
-  if (error instanceof QueryError) return { code, message, errorType: error.errorType, limit: error.limit };
+  if (error instanceof QueryError) {
+    const { errorType, limit, isBehindQueries } = error;
+    return { code, message, errorType, limit, ...(isBehindQueries && { isBehindQueries }) };
+  }
   if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
   return { code, message: errorText(error) };
 }
@@ -110,7 +114,11 @@ export function openResponse(response: Uint8Array): Opened {
     };
   }
   const wire = JSON.parse(new TextDecoder().decode(response.subarray(1))) as WireError;
-  if (wire.errorType !== undefined) throw new QueryError(wire.errorType, wire.message, { limit: wire.limit });
+  if (wire.errorType !== undefined)
+    throw new QueryError(wire.errorType, wire.message, {
+      isBehindQueries: wire.isBehindQueries,
+      limit: wire.limit,
+    });
   if (wire.misplaced !== undefined) throw new MisplacedSeriesError(wire.misplaced);
   if (wire.code === seriesApart) throw new SeriesApartError();
   if (wire.code === 'stale_table') throw new StaleTableError(wire.asked ?? 0, wire.known ?? 0);

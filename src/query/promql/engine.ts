@@ -11,12 +11,14 @@ import {
   type Charge,
   ExecutionError,
   type Expr,
+  type NodeMemory,
   type ParserOptions,
   parseExpr,
   QueryCanceledError,
   QueryError,
   QueryTimeoutError,
   queryMemory,
+  Reservation,
   typeOf,
   unwrapParens,
 } from '../../lib/promql/index.ts';
@@ -60,8 +62,8 @@ export interface EngineOptions {
   /** The default subquery step: the global evaluation interval. */
   readonly subqueryStepMs?: number;
   readonly clock: Clock;
-  /** Whether the node has memory for a query to grow. Default: always. */
-  readonly hasRoom?: (moreBytes: number, isEssential: boolean) => boolean;
+  /** Where reads reserve their memory. Default: there is always enough. */
+  readonly memory?: NodeMemory | undefined;
 }
 
 const defaultSubqueryStepMs = 60_000;
@@ -160,22 +162,28 @@ export class Engine {
   readonly #features: EngineFeatures;
   readonly #subqueryStepMs: number;
   readonly #clock: Clock;
-  readonly #hasRoom: EngineOptions['hasRoom'];
+  readonly #memory: NodeMemory | undefined;
 
   constructor(options: EngineOptions) {
-    this.#hasRoom = options.hasRoom;
+    this.#memory = options.memory;
     this.#limits = options.limits;
     this.#features = options.features ?? {};
     this.#subqueryStepMs = options.subqueryStepMs ?? defaultSubqueryStepMs;
     this.#clock = options.clock;
   }
 
+  /** Begins a read's reservation, which the caller must release. */
+  reserve(isEssential = false): Reservation {
+    return new Reservation(this.#memory, isEssential);
+  }
+
   /** Starts the memory count of a query. */
-  memoryFor({ memoryMax, isEssential }: Partial<EngineLimits>): Charge {
-    return queryMemory(
-      memoryMax || Number.POSITIVE_INFINITY,
-      (moreBytes) => this.#hasRoom?.(moreBytes, isEssential === true) ?? true,
-    );
+  memoryFor({ memoryMax, isEssential, reservation }: Partial<EngineLimits>): Charge {
+    const bytesMax = memoryMax || Number.POSITIVE_INFINITY;
+    if (reservation !== undefined) return queryMemory(bytesMax, reservation);
+    const unrecorded = this.reserve(isEssential);
+    unrecorded.release();
+    return queryMemory(bytesMax, unrecorded);
   }
 
   /** For a read outside the evaluator. By default it has the memory limit of a query. */
@@ -184,7 +192,7 @@ export class Engine {
     return {
       signal,
       pace: new Pace(this.#clock, signal, isEssential),
-      charge: this.memoryFor({ memoryMax, isEssential }),
+      charge: this.memoryFor({ memoryMax, isEssential, reservation: limits.reservation }),
     };
   }
 

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemClock } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
-import { MemoryLimitError, NodeMemoryError, queryMemory } from '../../lib/promql/index.ts';
+import { MemoryLimitError, NodeMemoryError, queryMemory, Reservation } from '../../lib/promql/index.ts';
+import { fakeNodeMemory } from '../../lib/promql/testing/node_memory.ts';
 import { Engine } from './engine.ts';
 import { GivenStorage } from './testing/storage.ts';
 import type { EngineLimits } from './types.ts';
@@ -25,7 +26,7 @@ function run(expr: string, own: Partial<EngineLimits>, hasRoom = true): Promise<
     limits,
     features,
     clock: systemClock,
-    hasRoom: (_, isRule) => hasRoom || isRule,
+    memory: fakeNodeMemory((_, isRule) => hasRoom || isRule),
   });
   return engine.evaluate(expr, range, { storage }, new AbortController().signal);
 }
@@ -63,12 +64,16 @@ test('a node near its memory limit refuses heavy queries, but neither light ones
   await assert.doesNotReject(run('x', { isEssential: true }, false));
 });
 
-test("a query that has released much memory checks the node's limit before it grows again", () => {
-  let hasRoom = true;
-  const charge = queryMemory(Number.POSITIVE_INFINITY, () => hasRoom);
+test('a query reuses the memory of its last batch without a new reservation, but ends if the node has filled up', () => {
+  let roomBytes = Number.POSITIVE_INFINITY;
+  const node = fakeNodeMemory((bytes) => bytes < roomBytes);
+  const charge = queryMemory(Number.POSITIVE_INFINITY, new Reservation(node, false));
   charge(500e6);
   charge(-500e6);
-  hasRoom = false;
+  roomBytes = 1e6;
   charge(50e6);
+  assert.throws(() => charge(50e6), NodeMemoryError);
+  charge(-100e6);
+  roomBytes = 0;
   assert.throws(() => charge(50e6), NodeMemoryError);
 });

@@ -16,7 +16,7 @@ import type {
   SampledRanges,
   SeriesColumns,
 } from '../../lib/model/index.ts';
-import type { Fragment } from '../../lib/promql/index.ts';
+import type { Fragment, Reservation } from '../../lib/promql/index.ts';
 
 export interface SelectRequest {
   readonly matchers: readonly Matcher[];
@@ -98,6 +98,8 @@ export interface EngineLimits {
   readonly memoryMax?: number;
   /** Runs even when the node is close to its memory limit, as the queries of rules do. */
   readonly isEssential?: boolean;
+  /** Records the memory that the read takes. Without one, the read only checks that each allocation fits. */
+  readonly reservation?: Reservation | undefined;
 }
 
 /** One series over all steps of a range; columns have one element per step. */

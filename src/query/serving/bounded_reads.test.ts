@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import type { Clock } from '../../lib/base/index.ts';
 import { Labels, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { fakeNodeMemory } from '../../lib/promql/testing/node_memory.ts';
 import {
   dayMs,
   HistoryStore,
@@ -90,7 +91,7 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
     },
   };
   const limits = { samplesMax: 1e9, timeoutMs: 1e9, lookbackMs: 1_800_000, memoryMax: 0, ...own };
-  const engine = new Engine({ limits, clock, hasRoom: () => hasRoom });
+  const engine = new Engine({ limits, clock, memory: fakeNodeMemory(() => hasRoom) });
   const open = (shards: readonly number[]) =>
     viewOf(
       stores.filter(({ shard }) => shards.includes(shard)),

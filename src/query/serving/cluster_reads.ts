@@ -10,13 +10,19 @@ export interface ReadDeps {
   readonly memoryMax: number;
 }
 
-/** `timeoutMs` applies to each request to another worker. */
+/** `timeoutMs` applies to each request to another worker. The caller must call `end`, which releases the read's memory. */
 export function beginRead(
   { replicasFor, engine, memoryMax }: ReadDeps,
   query: AskingQuery,
   timeoutMs: number,
   signal: AbortSignal,
-): ClusterRead {
+): ClusterRead & { readonly end: () => void } {
   const limits = { timeoutMs, memoryMax };
-  return { replicas: replicasFor(timeoutMs, query), limits, budget: engine.budgetFor(signal, limits) };
+  const reservation = engine.reserve();
+  return {
+    replicas: replicasFor(timeoutMs, { ...query, reservation }),
+    limits,
+    budget: engine.budgetFor(signal, { ...limits, reservation }),
+    end: () => reservation.release(),
+  };
 }

@@ -23,8 +23,9 @@ export async function federate(
   } catch (error) {
     return { status: 400, message: errorText(error) };
   }
+  let read: ReturnType<typeof beginRead> | undefined;
   try {
-    const read = beginRead(deps, { scope }, deadlineMs, signal);
+    read = beginRead(deps, { scope }, deadlineMs, signal);
     const { pace, charge } = read.budget;
     const body = new FederateBody(format, externalLabels, charge);
     const newestAt = { firstMs: nowMs, stepMs: 1, steps: 1 };
@@ -40,5 +41,7 @@ export async function federate(
     return { status: 200, body: await inSlices(body.finish(), pace), warnings };
   } catch (error) {
     return { status: 500, message: errorText(error) };
+  } finally {
+    read?.end();
   }
 }

@@ -40,8 +40,12 @@ export class Lookups {
 
   /** Rejects with QueryError on an invalid selector or expression. `data` is empty if there is nothing to return. */
   async answer(spec: LookupSpec, signal: AbortSignal): Promise<ResponseMessage> {
-    const [text = ''] = spec.selectors;
     const read = beginRead(this.#deps, spec, deadlineMs, signal);
+    return this.#answer(spec, read).finally(read.end);
+  }
+
+  async #answer(spec: LookupSpec, read: ClusterRead): Promise<ResponseMessage> {
+    const [text = ''] = spec.selectors;
     switch (spec.what) {
       case 'format':
         return responseOf(JSON.stringify(prettyExpr(this.#deps.engine.parse(text))));

@@ -1,5 +1,6 @@
 /** Queries and their results as they travel between threads. */
 import type { FloatHistogram, Labels, SeriesScope } from '../../lib/model/index.ts';
+import type { Reservation } from '../../lib/promql/index.ts';
 import type { BlockedQuery } from '../../storage/policy/index.ts';
 import type { BatchedQuery, RuleRound } from '../distributed/index.ts';
 import type { QueryStats } from '../promql/index.ts';
@@ -8,6 +9,8 @@ export interface QueryLimits {
   readonly samplesMax: number;
   readonly timeoutMs: number;
   readonly lookbackMs: number;
+  /** Set by the worker that runs the query. */
+  readonly reservation?: Reservation | undefined;
   /** Bytes of data and results that a query may hold in one worker. Default: no limit. */
   readonly memoryMax?: number;
   /** Runs even when the node is close to its memory limit, as the queries of rules do. */

@@ -1,8 +1,8 @@
 /** Runs queries over the cluster in this worker, and encodes their results for the control thread. */
 
-import { type Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, delay, Pace } from '../../lib/base/index.ts';
 import { isLoss, type KnownGap, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
-import { collectingAfter } from '../../lib/promql/index.ts';
+import { collectingAfter, QueryError } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
   Coordinator,
@@ -37,6 +37,10 @@ import { RetentionNotes } from './retention_notes.ts';
 
 /** Until the configuration is known: Prometheus' default evaluation interval. */
 const subqueryStepMsDefault = 60_000;
+/** A rule that was refused memory which queries hold tries again after each of these pauses. */
+const giveWayMs = [500, 1_500];
+
+type Overlay = (remote: ExternalSeries | undefined) => ExternalSeries;
 
 export class Queries {
   /** Set while `remote_read` is configured. */
@@ -70,11 +74,25 @@ export class Queries {
 
   /** Rejects with QueryError or IncompleteResultError. */
   answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
-    return collectingAfter(() => this.#answer(spec, signal));
+    return collectingAfter(() => this.#reserving(spec, (reserved) => this.#answer(reserved, signal)));
+  }
+
+  /** Runs a read under one reservation, unless it is part of a read that has one. */
+  async #reserving<Spec extends Pick<QuerySpec, 'limits'>, T>(
+    spec: Spec,
+    read: (spec: Spec) => Promise<T>,
+  ): Promise<T> {
+    if (spec.limits.reservation !== undefined) return read(spec);
+    const reservation = this.#engine.reserve(spec.limits.isEssential);
+    try {
+      return await read({ ...spec, limits: { ...spec.limits, reservation } });
+    } finally {
+      reservation.release();
+    }
   }
 
   async #answer(spec: QuerySpec, signal: AbortSignal): Promise<ResponseMessage> {
-    const result = await this.run(spec, signal);
+    const result = await this.#run(spec, signal);
     const { stats, explain, nodes } = result;
     const infos = this.retention.hasEntries
       ? [...result.infos, ...(await this.#retentionNotes(spec, signal))]
@@ -108,11 +126,17 @@ export class Queries {
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
-    const { value, warnings, isUnsettled, isIncomplete, stats } = await this.run(
-      { ...spec, gapsFromMs: spec.startMs },
-      signal,
-    );
-    return { samples: vectorOf(value), warnings, isUnsettled, isIncomplete, stats };
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const result = await this.run({ ...spec, gapsFromMs: spec.startMs }, signal);
+        const { value, warnings, isUnsettled, isIncomplete, stats } = result;
+        return { samples: vectorOf(value), warnings, isUnsettled, isIncomplete, stats };
+      } catch (error) {
+        const pauseMs = giveWayMs[attempt];
+        if (!(error instanceof QueryError && error.isBehindQueries) || pauseMs === undefined) throw error;
+        await delay(this.#clock, pauseMs, signal);
+      }
+    }
   }
 
   /** Like `vector`, for several queries that were small in their last run. */
@@ -148,11 +172,11 @@ export class Queries {
   }
 
   /** `overlay` adds series that are not stored, as the preview of a recording rule does. */
-  async run(
-    spec: QuerySpec,
-    signal: AbortSignal,
-    overlay?: (remote: ExternalSeries | undefined) => ExternalSeries,
-  ): Promise<CoordinatedResult> {
+  run(spec: QuerySpec, signal: AbortSignal, overlay?: Overlay): Promise<CoordinatedResult> {
+    return this.#reserving(spec, (reserved) => this.#run(reserved, signal, overlay));
+  }
+
+  async #run(spec: QuerySpec, signal: AbortSignal, overlay?: Overlay): Promise<CoordinatedResult> {
     const replicas = this.#replicasFor(spec.limits.timeoutMs, spec);
     const sources = scopedSources(this.externalSources, spec.scope);
     const external = sources && (await sources(() => this.plannedReads(spec)));
@@ -276,8 +300,10 @@ export class Queries {
     signal: AbortSignal,
     scope?: QuerySpec['scope'],
   ): ReturnType<typeof selectSeries> {
-    const replicas = this.#replicasFor(limits.timeoutMs, scope && { scope });
-    return selectSeries(replicas, request, limits, this.#engine.budgetFor(signal, limits));
+    const reservation = this.#engine.reserve(limits.isEssential);
+    const replicas = this.#replicasFor(limits.timeoutMs, { scope, reservation });
+    const budget = this.#engine.budgetFor(signal, { ...limits, reservation });
+    return selectSeries(replicas, request, limits, budget).finally(() => reservation.release());
   }
 }
 

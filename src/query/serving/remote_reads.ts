@@ -39,6 +39,7 @@ const sessionsMax = 10_000;
 interface Session {
   readonly abort: AbortController;
   frames: AsyncGenerator<Uint8Array> | undefined;
+  endRead?: () => void;
 }
 
 interface Deps extends ReadDeps {
@@ -66,6 +67,7 @@ export class RemoteReads {
       if (spec.blocked !== undefined)
         for (const query of request.queries) assertReadAllowed(query, spec.blocked);
       const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
+      session.endRead = read.end;
       let doubt: { readonly warning: string } | undefined;
       for (const { matchers, fromMs, toMs } of request.queries) {
         const { lost, expired, hasOnlyDoubts } = lossWarnings(read.replicas, {
@@ -85,7 +87,7 @@ export class RemoteReads {
     } catch (error) {
       return refusalOf(error);
     } finally {
-      if (!isStreamed) this.#sessions.delete(id);
+      if (!isStreamed) this.#forget(id);
     }
   }
 
@@ -115,7 +117,7 @@ export class RemoteReads {
       this.end(id);
       throw error;
     }
-    if (isLast) this.#sessions.delete(id);
+    if (isLast) this.#forget(id);
     return { bytes: parts.length === 1 ? (parts[0] as Uint8Array) : concatBytes(parts), isLast };
   }
 
@@ -123,6 +125,11 @@ export class RemoteReads {
   end(id: number): void {
     const session = this.#sessions.get(id);
     session?.abort.abort(new CodedError('canceled', 'the request was cancelled'));
+    this.#forget(id);
+  }
+
+  #forget(id: number): void {
+    this.#sessions.get(id)?.endRead?.();
     this.#sessions.delete(id);
   }
 

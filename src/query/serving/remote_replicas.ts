@@ -16,6 +16,7 @@ import {
   StaleTableError,
   type UnevenRetention,
 } from '../../lib/model/index.ts';
+import type { Reservation } from '../../lib/promql/index.ts';
 import {
   type ClusterView,
   type HostedShards,
@@ -76,6 +77,8 @@ export type AskingQuery = Partial<
 > & {
   /** It is known to be small, so its series need not be counted. */
   readonly isSmall?: boolean;
+  /** Of a read that is not a query, and so has no `limits`. */
+  readonly reservation?: Reservation;
 };
 
 /**
@@ -206,9 +209,17 @@ export class RemoteReplicas implements Replicas {
       isReplaceable: this.#view.hasReplicas(nodeId, shards, noNodes),
       traceparent: this.#query.traceparent,
     };
-    return peers.execute(execution, { signal }).catch((error: unknown) => {
+    const { limits, reservation = limits?.reservation } = this.#query;
+    const arriving: (() => void)[] = [];
+    const onLargeResponse =
+      reservation && ((bytes: number): void => void arriving.push(reservation.expect(bytes)));
+    try {
+      return await peers.execute({ ...execution, onLargeResponse }, { signal });
+    } catch (error) {
       throw isSplitError(error) ? new StaleTableError(0, 0) : error;
-    });
+    } finally {
+      for (const arrived of arriving) arrived();
+    }
   }
 
   avoid({ nodeId, shards }: ShardsAt, silent: NodeSet): boolean {

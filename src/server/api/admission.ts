@@ -35,6 +35,10 @@ export interface RequestEntrances extends Readonly<Record<Queue, Entrance>> {
   readonly unretriedUploads: Entrance;
   /** The bytes of unsent responses. They are apart from the uploads, so that slow readers delay no write. */
   readonly responses: Entrance;
+  /** Counts an unsent response as memory that queries hold, until the result is called. */
+  readonly reserveResponse?: ((bytes: number) => () => void) | undefined;
+  /** Whether rules or new series need the memory that queries hold. */
+  readonly mustQueriesGiveWay?: (() => boolean) | undefined;
   /** A larger body can never fit. */
   readonly bodyBytesMax: number;
 }
@@ -112,15 +116,17 @@ function endIfUnread(reply: FastifyReply, clock: Clock, isNeeded: () => boolean)
 
 /** Call after access control and before any route is added. */
 export function admitRequests(app: FastifyInstance, entrances: RequestEntrances, clock: Clock): void {
-  const { uploads, unretriedUploads, responses, bodyBytesMax } = entrances;
+  const { uploads, unretriedUploads, responses, bodyBytesMax, reserveResponse, mustQueriesGiveWay } =
+    entrances;
   spreadRetries(app, clock);
   app.decorate('endIfUnread', (reply: FastifyReply, isNeeded: () => boolean) =>
     endIfUnread(reply, clock, isNeeded),
   );
   app.decorate('holdResponse', (reply: FastifyReply, cost: number): void => {
     const ticket = responses.tryEnter({ source: consumerOf(reply.request), cost });
-    if (ticket === undefined) endIfUnread(reply, clock, () => true);
-    else whenOver(reply, ticket.leave);
+    if (ticket !== undefined) whenOver(reply, ticket.leave);
+    if (reserveResponse !== undefined) whenOver(reply, reserveResponse(cost));
+    endIfUnread(reply, clock, () => ticket === undefined || mustQueriesGiveWay?.() === true);
   });
   const refuseBody = (reply: FastifyReply, bytes = 0, retrySecondsMin?: number): void => {
     if (bytes > bodyBytesMax) plainError(reply, 413, tooLargeText(bodyBytesMax));

@@ -1,5 +1,5 @@
 /** How a worker's caches of series divide their share of its memory. A series that is not cached costs several times the CPU. */
-import { Gauge, type MemoryUse, type Registry, roomFor } from '../../lib/base/index.ts';
+import { Gauge, type MemoryUse, type Registry, reclaimRoomFor } from '../../lib/base/index.ts';
 
 const shares = { pushed: 0.15, routed: 0.03 };
 const assumedMemoryBytes = 2 * 2 ** 30;
@@ -18,7 +18,7 @@ export interface WorkerMemory {
 export function cacheBudget(cache: keyof typeof shares, heldBytes: number, memory?: WorkerMemory): number {
   if (memory === undefined) return assumedMemoryBytes * shares[cache];
   const bytesMax = (memory.use.limitBytes * shares[cache]) / memory.workers;
-  const roomBytes = roomFor('series', memory.use) / memory.workers;
+  const roomBytes = reclaimRoomFor('series', memory.use) / memory.workers;
   return Math.min(bytesMax, Math.max(bytesMax * budgetShareMin, heldBytes + roomBytes));
 }
 

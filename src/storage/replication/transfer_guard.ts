@@ -9,7 +9,7 @@ import {
   type Problem,
   Problems,
   type Registry,
-  roomFor,
+  reclaimRoomFor,
   type Ticket,
   unlimitedMemory,
 } from '../../lib/base/index.ts';
@@ -52,7 +52,7 @@ export class TransferGuard {
     const { clock, layout, memory = unlimitedMemory } = deps;
     const capacity = {
       get size(): number {
-        return Math.max(1, roomFor('growth', memory) / layout.workers);
+        return Math.max(1, reclaimRoomFor('growth', memory) / layout.workers);
       },
     };
     this.#arrivals = new Entrance({ clock, capacity });
@@ -68,7 +68,8 @@ export class TransferGuard {
 
   async admits(stage: keyof typeof limits, bytes = 0): Promise<boolean> {
     const { hosted, memory, minFreeBytes = 0 } = this.#deps;
-    if (memory !== undefined && roomFor(limits[stage].work, memory) < bytes) return this.#refuse('memory');
+    if (memory !== undefined && reclaimRoomFor(limits[stage].work, memory) < bytes)
+      return this.#refuse('memory');
     const space = await hosted.damage.stores[0]?.integrity.files.space();
     if (
       space &&

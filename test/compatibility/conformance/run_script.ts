@@ -15,7 +15,7 @@ export interface CaseOutcome {
 const minuteMs = 60_000;
 
 /** The settings under which Prometheus' own scripts hold. */
-export const conformanceSettings: Required<Omit<EngineOptions, 'clock' | 'hasRoom'>> = {
+export const conformanceSettings: Required<Omit<EngineOptions, 'clock' | 'memory'>> = {
   limits: { samplesMax: 10_000, timeoutMs: 100 * minuteMs, lookbackMs: 5 * minuteMs },
   features: {
     experimentalFunctions: true,

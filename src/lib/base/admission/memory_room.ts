@@ -1,13 +1,19 @@
-/** The one question about memory: does this fit in what is free? See docs/operate/memory-limits.md. */
+/** How much memory each class of work may still take. See docs/operate/memory-limits.md. */
 
 export interface MemoryUse {
   readonly limitBytes: number;
+  /** Leaves out the memory that queries hold, because they give it back when other work needs it. */
   readonly usedBytes: number;
+  /** If the node is nearly full, empties this thread's caches and collects its garbage. */
+  reclaim?(): void;
 }
 
-/** How many margins each class of work leaves free, for those before it. Samples of stored series and small queries never ask. */
+/**
+ * How many margins each class of work must leave free. A margin is 4% of the limit, so large queries stop at 84% and rules at 96%.
+ * Samples of stored series and small queries are never refused.
+ */
 const margins = {
-  /** Rules, and what keeps stored series going: their targets, and a replica's catch-up. */
+  /** Rules, the targets of stored series, and a replica that catches up. */
   essential: 1,
   /** New series and targets of sources that grow slowly, and caches of series. */
   series: 2,
@@ -20,11 +26,17 @@ const margins = {
 
 export type MemoryClass = keyof typeof margins;
 
-/** Garbage and requests in flight grow with a node's load, but hardly beyond what eight workers can cause. */
+/** A margin absorbs garbage and requests in flight. Even eight workers rarely have more than 1 GiB of those. */
 export const marginBytes = (limitBytes: number): number => Math.min(limitBytes / 25, 2 ** 30);
 
-/** The bytes that work of this class may still take. Negative where other work has taken its margins. */
+/** The bytes that work of this class may still take. Negative if the node is already fuller than the class allows. */
 export const roomFor = (work: MemoryClass, { limitBytes, usedBytes }: MemoryUse): number =>
   limitBytes - usedBytes - margins[work] * marginBytes(limitBytes);
+
+/** Like `roomFor`, for a caller that may refuse work: caches and garbage are freed first, so that they cause no refusal. */
+export function reclaimRoomFor(work: MemoryClass, use: MemoryUse): number {
+  use.reclaim?.();
+  return roomFor(work, use);
+}
 
 export const unlimitedMemory: MemoryUse = { limitBytes: Number.POSITIVE_INFINITY, usedBytes: 0 };

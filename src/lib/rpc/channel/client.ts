@@ -39,6 +39,7 @@ interface Pending {
   readonly isReplaceable: boolean;
   readonly signal: AbortSignal | undefined;
   readonly onAbort: () => void;
+  readonly onLargeResponse: ChannelRequest['onLargeResponse'];
   readonly resolve: (parts: Uint8Array[] | Promise<Uint8Array[]>) => void;
   readonly reject: (error: unknown) => void;
 }
@@ -66,7 +67,7 @@ export class ChannelClient {
         this.#pipeSilence = 0;
         this.#nodeSilence = 0;
       },
-      onChunked: options.isLocal ? undefined : () => this.#speed.measure(),
+      onChunked: (id, bytes) => this.#onChunked(id, bytes),
       onClose: (error) => this.#onClose(error),
     });
     this.#closeIfIdle();
@@ -83,14 +84,23 @@ export class ChannelClient {
       if (this.#framer.unacknowledgedBytes > unacknowledgedBytesMax)
         throw closedError(`${this.#options.peer} has too many requests that it has not read yet`);
       const { clock } = this.#options;
-      const { deadlineMs, isUrgent = false, isReplaceable = false } = request;
+      const { deadlineMs, isUrgent = false, isReplaceable = false, onLargeResponse } = request;
       const id = ++this.#lastId;
       const parts = [encodeHeader(request, this.#speed.isSlow), request.payload];
       this.#framer.sendCopy(messageTypes.request, id, parts, isUrgent);
       const onAbort = (): void => this.#cancel(id, signal?.reason);
       signal?.addEventListener('abort', onAbort, { once: true });
       const startMs = clock.monotonicMs();
-      this.#pending.set(id, { deadlineMs, startMs, isReplaceable, signal, onAbort, resolve, reject });
+      this.#pending.set(id, {
+        deadlineMs,
+        startMs,
+        isReplaceable,
+        signal,
+        onAbort,
+        onLargeResponse,
+        resolve,
+        reject,
+      });
       this.#tick ??= clock.after(tickMs, () => this.#onTick());
     });
   }
@@ -123,6 +133,16 @@ export class ChannelClient {
     this.#take(id)?.reject(error);
     this.#framer.discard(id);
     this.#framer.send(messageTypes.cancel, id);
+  }
+
+  /** A response that is refused here takes no more memory than the chunks that are already on their way. */
+  #onChunked(id: number, bytes: number): ((bytes: number) => void) | undefined {
+    try {
+      this.#pending.get(id)?.onLargeResponse?.(bytes);
+    } catch (error) {
+      this.#cancel(id, error);
+    }
+    return this.#options.isLocal ? undefined : this.#speed.measure();
   }
 
   #onMessage(type: number, id: number, parts: Uint8Array[]): void {

@@ -29,7 +29,7 @@ export interface FramerEvents {
   /** Called for every packet, before its messages. */
   onPacket(): void;
   /** A chunked message begins to arrive. The result is called with its size once it is complete. */
-  onChunked?: (() => (bytes: number) => void) | undefined;
+  onChunked?: ((id: number, bytes: number) => ((bytes: number) => void) | undefined) | undefined;
   /** Called once, whichever end closed the pipe. */
   onClose(error: CodedError): void;
 }
@@ -39,6 +39,8 @@ class Chunked {
   readonly type: number;
   readonly parts: Uint8Array[];
   onComplete: ((bytes: number) => void) | undefined;
+  /** Of an outgoing message: called when it has been sent or dropped, and its parts are not read any more. */
+  onGone: (() => void) | undefined;
   #part = 0;
   #offset = 0;
 
@@ -120,18 +122,26 @@ export class Framer {
   sendCopy(type: number, id: number, parts: readonly Uint8Array[], isUrgent: boolean): void {
     const stable = Framer.sendsWhole(parts, isUrgent) ? parts : parts.map((part) => new Uint8Array(part));
     this.send(type, id, stable, isUrgent);
+    if (stable !== parts) this.whenGone(id, () => stable.forEach(freeBuffer));
+  }
+
+  /** Calls back once the parts of a message are not read any more, because it has been sent or dropped. */
+  whenGone(id: number, callback: () => void): void {
     const chunked = this.#outgoing.get(id);
-    if (chunked !== undefined) chunked.onComplete = () => stable.forEach(freeBuffer);
+    if (chunked === undefined) callback();
+    else chunked.onGone = callback;
   }
 
   /** Stops sending a chunked message. */
   discard(id: number): void {
+    this.#outgoing.get(id)?.onGone?.();
     if (this.#outgoing.delete(id)) this.#frame(frameTypes.discard, id);
   }
 
   close(error: CodedError): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    for (const message of this.#outgoing.values()) message.onGone?.();
     this.#outgoing.clear();
     this.#incoming.clear();
     this.#pipe.close(error);
@@ -157,7 +167,7 @@ export class Framer {
       if (this.#unacknowledgedBytes >= windowBytes) break;
       this.#frame(frameTypes.chunk, id).block(message.next(chunkBytes));
       this.#outgoing.delete(id);
-      if (message.isComplete) message.onComplete?.(sizeOf(message.parts));
+      if (message.isComplete) message.onGone?.();
       else this.#outgoing.set(id, message);
       if (this.#packet.length >= chunkBytes) this.#sendPacket();
     }
@@ -212,7 +222,7 @@ export class Framer {
   }
 
   #begin(id: number, message: Chunked): void {
-    message.onComplete = this.#events.onChunked?.();
+    message.onComplete = this.#events.onChunked?.(id, sizeOf(message.parts));
     this.#incoming.set(id, message);
   }
 

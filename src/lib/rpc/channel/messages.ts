@@ -57,6 +57,8 @@ export interface ChannelRequest {
   readonly splits?: number;
   /** The sender's span, as in W3C Trace Context. */
   readonly traceparent?: string | undefined;
+  /** Not sent. Called when a chunked response begins to arrive. If it throws, the request fails with that error. */
+  readonly onLargeResponse?: ((bytes: number) => void) | undefined;
 }
 
 const flags = {

@@ -13,6 +13,8 @@ const compressedBytesMin = 32 << 10;
 export interface RequestContext {
   /** Aborted when the client cancels the request, its deadline passes or the pipe closes. */
   readonly signal: AbortSignal;
+  /** Sets the function that is called when the response has been sent or dropped. */
+  readonly whenSent?: (callback: () => void) => void;
 }
 
 /**
@@ -70,8 +72,12 @@ export class ChannelServer {
     this.#running.set(id, abort);
     let type: number = messageTypes.response;
     let parts: readonly Uint8Array[];
+    let onSent: (() => void) | undefined;
+    const whenSent = (callback: () => void): void => {
+      onSent = callback;
+    };
     try {
-      parts = await this.#serve(request, abort);
+      parts = await this.#serve(request, { signal: abort.signal, whenSent });
       if (request.wantsZstd && sizeOf(parts) >= compressedBytesMin) {
         type = messageTypes.compressedResponse;
         parts = await Promise.all(parts.map(compress));
@@ -81,6 +87,7 @@ export class ChannelServer {
       parts = encodeFailure(error);
     }
     if (this.#running.delete(id)) this.#framer.send(type, id, parts);
+    if (onSent !== undefined) this.#framer.whenGone(id, onSent);
   }
 }
 

@@ -147,22 +147,22 @@ export class ShardTime {
     const floorMs = head.floorMs(this.#shard);
     if (
       head.outOfOrderCount(this.#shard) >
-      (floorMs > nowMs || this.#isMemoryLow ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
+      (floorMs > nowMs || this.#checkMemoryLow() ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
     )
       return true;
     const dueMs = this.dueMs(nowMs);
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
   }
 
-  get #isMemoryLow(): boolean {
-    return this.#deps.reserve?.isMemoryLow === true;
+  #checkMemoryLow(): boolean {
+    return this.#deps.reserve?.checkMemoryLow() === true;
   }
 
   /** Whether the samples of the head take memory that the node does not have. */
   isCrowded(): boolean {
     const [{ head }, shard] = [this.#deps, this.#shard];
     return (
-      this.#isMemoryLow &&
+      this.#checkMemoryLow() &&
       head.maxTimeMs(shard) - Math.max(head.floorMs(shard), head.minTimeMs(shard)) >= crowdedSpanMs
     );
   }

@@ -5,7 +5,7 @@ import {
   Entrance,
   type Logger,
   type MemoryUse,
-  roomFor,
+  reclaimRoomFor,
 } from '../../../../lib/base/index.ts';
 import { isDiskTrouble } from '../../errors.ts';
 import { ReplayLot } from './replay_lot.ts';
@@ -38,7 +38,7 @@ export class Replays {
     this.#deps = deps;
     // The first replay shows how large a shard is. Several run at once only while what has been replayed fits twice more.
     const size = (): number =>
-      this.#hasReplayed && roomFor('spare', deps.memory) > 2 * deps.memory.usedBytes ? replaysMax : 1;
+      this.#hasReplayed && reclaimRoomFor('spare', deps.memory) > 2 * deps.memory.usedBytes ? replaysMax : 1;
     this.#entrance = new Entrance({
       clock: deps.clock,
       capacity: {
@@ -69,7 +69,7 @@ export class Replays {
   async #flushIfShort(latest: Replayed): Promise<void> {
     const { clock, log, memory } = this.#deps;
     this.#unflushed.push(latest);
-    if (!this.#isShort && roomFor('spare', memory) > 0) return;
+    if (!this.#isShort && reclaimRoomFor('spare', memory) > 0) return;
     if (!this.#isShort)
       log.warn(
         {},

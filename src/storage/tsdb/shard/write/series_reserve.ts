@@ -7,7 +7,7 @@
  * The reserve is counted in series because resident memory includes the scrape of the exploding target, and does not fall
  * when series leave: the head reuses their memory.
  */
-import { type Clock, type MemoryUse, roomFor } from '../../../../lib/base/index.ts';
+import { type Clock, type MemoryUse, reclaimRoomFor } from '../../../../lib/base/index.ts';
 import { type Labels, metricNameLabel } from '../../../../lib/model/index.ts';
 import { slotsMax } from '../../memory/postings.ts';
 import { NewValues } from './new_values.ts';
@@ -87,8 +87,9 @@ export class SeriesReserve {
     return this.#options.memory;
   }
 
-  get isMemoryLow(): boolean {
-    return roomFor('growth', this.#options.memory) <= 0;
+  /** Whether new series are rationed. May free this thread's caches and garbage first. */
+  checkMemoryLow(): boolean {
+    return reclaimRoomFor('growth', this.#options.memory) <= 0;
   }
 
   get isCounting(): boolean {
@@ -110,7 +111,7 @@ export class SeriesReserve {
 
   isUnderPressure(freeSlots: number): boolean {
     const { clock, isFollowerLow } = this.#options;
-    if (freeSlots < freeSlotsLow || this.isMemoryLow || isFollowerLow?.() === true) {
+    if (freeSlots < freeSlotsLow || this.checkMemoryLow() || isFollowerLow?.() === true) {
       this.#pressedMs = clock.monotonicMs();
       return true;
     }
@@ -128,7 +129,7 @@ export class SeriesReserve {
     const metric = labels.get(metricNameLabel) ?? '';
     if (isReportSeries(labels)) return undefined;
     const { series, isFollowerLow } = this.#options;
-    const isForFollower = isFollowerLow?.() === true && !this.isMemoryLow;
+    const isForFollower = isFollowerLow?.() === true && !this.checkMemoryLow();
     const free = Math.min(
       series * (isForFollower ? followerShare : 1) - this.#used,
       freeSlots - freeSlotsKept,

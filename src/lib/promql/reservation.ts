@@ -1,0 +1,99 @@
+/**
+ * The memory that one read has reserved in one worker. A read reserves bytes before it allocates them, and keeps the
+ * reservation until its response has left the worker.
+ */
+import { NodeMemoryError } from './errors.ts';
+
+/** `queries` means that a rule would fit once the running queries have given their memory back. */
+export type MemoryRefusal = 'full' | 'queries';
+
+/** The node's side of all reservations. `isEssential` is true for rules. */
+export interface NodeMemory {
+  /** Adds to the bytes that are reserved but not allocated yet, which the resident memory does not show. */
+  addPending(bytes: number): void;
+  /** Adds to the bytes that queries hold. */
+  addHeld(bytes: number): void;
+  /** Whether a read must do without `bytes`, which it has already added to the pending bytes. */
+  refusal(bytes: number, isEssential: boolean): MemoryRefusal | undefined;
+}
+
+/** A read below this size always runs. A larger one reserves at least this much more each time it grows. */
+export const grantBytes: number = 2 * 1024 * 1024;
+
+export class Reservation {
+  readonly #node: NodeMemory | undefined;
+  readonly #isEssential: boolean;
+  #heldBytes = 0;
+  /** The latest grant. The read has allocated the earlier ones. */
+  #grantedBytes = 0;
+  /** Responses of other workers that are still arriving. */
+  #arrivingBytes = 0;
+  #isReleased = false;
+
+  /** Without a node, every request is granted. */
+  constructor(node: NodeMemory | undefined, isEssential: boolean) {
+    this.#node = node;
+    this.#isEssential = isEssential;
+  }
+
+  /** Reserves bytes that the read allocates next. Throws NodeMemoryError. After `release`, it only checks that they fit. */
+  take(bytes: number): void {
+    this.settle();
+    if (this.#reserve(bytes)) this.#grantedBytes = bytes;
+  }
+
+  /** Like `take`, for a single buffer. A small one is always granted. */
+  takeBuffer(bytes: number): void {
+    if (bytes > grantBytes) this.take(bytes);
+  }
+
+  /** Like `takeBuffer`, for a buffer that fills while the read does other work. Call the result once it is full. */
+  expect(bytes: number): () => void {
+    if (bytes <= grantBytes || !this.#reserve(bytes)) return () => undefined;
+    this.#arrivingBytes += bytes;
+    return () => {
+      if (this.#isReleased) return;
+      this.#arrivingBytes -= bytes;
+      this.#node?.addPending(-bytes);
+      this.giveBack(bytes);
+    };
+  }
+
+  /** Says that the read has allocated what it was granted. */
+  settle(): void {
+    if (this.#grantedBytes > 0) this.#node?.addPending(-this.#grantedBytes);
+    this.#grantedBytes = 0;
+  }
+
+  giveBack(bytes: number): void {
+    this.#hold(-Math.min(bytes, this.#heldBytes));
+  }
+
+  release(): void {
+    if (this.#isReleased) return;
+    this.#isReleased = true;
+    this.settle();
+    if (this.#arrivingBytes > 0) this.#node?.addPending(-this.#arrivingBytes);
+    this.giveBack(this.#heldBytes);
+  }
+
+  /** Returns whether the bytes stay pending. They are added first, so that of two workers that ask at once, one sees the other. */
+  #reserve(bytes: number): boolean {
+    const node = this.#node;
+    if (node === undefined) return false;
+    node.addPending(bytes);
+    const refusal = node.refusal(bytes, this.#isEssential);
+    if (refusal === undefined && !this.#isReleased) {
+      this.#hold(bytes);
+      return true;
+    }
+    node.addPending(-bytes);
+    if (refusal !== undefined) throw new NodeMemoryError(refusal === 'queries');
+    return false;
+  }
+
+  #hold(bytes: number): void {
+    this.#heldBytes += bytes;
+    if (bytes !== 0 && !this.#isEssential) this.#node?.addHeld(bytes);
+  }
+}
