@@ -68,16 +68,16 @@ const change = ['post', 'put'] as const;
 const protobuf = 'application/x-protobuf';
 const yamlText = fields({ yaml: text });
 
-const get = (
+const byGet = (
   path: string,
   summary: string,
   returns: Schema | readonly string[],
   ...parameters: Parameter[]
 ): Route => ({ path, summary, returns, parameters });
-const getOrPost = (...words: Parameters<typeof get>): Route => ({ ...get(...words), methods: read });
+const byGetOrPost = (...words: Parameters<typeof byGet>): Route => ({ ...byGet(...words), methods: read });
 
 export const routes: readonly Route[] = [
-  getOrPost(
+  byGetOrPost(
     '/query',
     'Evaluate an expression at one time',
     named('QueryResult'),
@@ -85,7 +85,7 @@ export const routes: readonly Route[] = [
     timeOf('time', 'The time of the evaluation'),
     ...evaluation,
   ),
-  getOrPost(
+  byGetOrPost(
     '/query_range',
     'Evaluate an expression at each step of a range',
     named('QueryResult'),
@@ -93,7 +93,7 @@ export const routes: readonly Route[] = [
     ...[start, end, durationOf('step', 'The time between evaluations')].map(required),
     ...evaluation,
   ),
-  getOrPost(
+  byGetOrPost(
     '/query_exemplars',
     "List the exemplars of an expression's series",
     named('Exemplars'),
@@ -102,11 +102,11 @@ export const routes: readonly Route[] = [
     end,
     partial,
   ),
-  getOrPost('/format_query', 'Format an expression', text, query),
-  getOrPost('/parse_query', 'Get the syntax tree of an expression', fields({ type: text }), query),
-  getOrPost('/series', 'List label sets', listOf(named('Labels')), required(match), ...lookup),
-  getOrPost('/labels', 'List label names', listOf(text), match, ...lookup),
-  get(
+  byGetOrPost('/format_query', 'Format an expression', text, query),
+  byGetOrPost('/parse_query', 'Get the syntax tree of an expression', fields({ type: text }), query),
+  byGetOrPost('/series', 'List label sets', listOf(named('Labels')), required(match), ...lookup),
+  byGetOrPost('/labels', 'List label names', listOf(text), match, ...lookup),
+  byGet(
     '/label/{name}/values',
     'List the values of a label',
     listOf(text),
@@ -114,7 +114,7 @@ export const routes: readonly Route[] = [
     match,
     ...lookup,
   ),
-  get(
+  byGet(
     '/metadata',
     'List the type, help and unit of metrics',
     named('Metadata'),
@@ -122,14 +122,14 @@ export const routes: readonly Route[] = [
     limit,
     optional('limit_per_metric', 'The most entries for one metric.', integer),
   ),
-  get(
+  byGet(
     '/targets',
     'List the targets of all nodes',
     named('Targets'),
     scrapePool,
     optional('state', 'Which targets to list.', oneOfTexts('active', 'dropped', 'any')),
   ),
-  get(
+  byGet(
     '/targets/metadata',
     'List the metadata of each target',
     named('TargetMetadata'),
@@ -137,35 +137,35 @@ export const routes: readonly Route[] = [
     metric,
     limit,
   ),
-  get(
+  byGet(
     '/targets/relabel_steps',
     "Show a target's labels after each relabeling rule",
     named('RelabelSteps'),
     required(scrapePool),
     required(optional('labels', 'The discovered labels, as a JSON object.')),
   ),
-  get('/scrape_pools', 'List the scrape jobs', fields({ scrapePools: listOf(text) })),
-  get('/scrape_pools/config', 'Get the configuration of a scrape job', yamlText, required(scrapePool)),
-  get('/rules', 'List the rule groups of all nodes', named('RuleGroups'), ...ruleFilters),
-  get('/alerts', 'List pending and firing alerts', fields({ alerts: listOf(named('Alert')) })),
-  get('/alertmanagers', 'List the Alertmanagers that get alerts', named('Alertmanagers')),
-  get('/status/config', "Get this node's configuration, without secrets", yamlText),
-  get('/status/flags', "Get this node's flags", named('Flags')),
-  get('/status/buildinfo', 'Get the version of the API and of Torchring', named('BuildInfo')),
-  get('/status/runtimeinfo', "Get this node's start time, retention and last reload", named('RuntimeInfo')),
-  get('/status/tsdb', 'Count the series in the heads of all shards', named('HeadStatistics'), limit),
-  get('/status/tsdb/blocks', 'List the blocks, summed over all shards', named('Blocks')),
-  get('/status/walreplay', "Count this node's workers that have replayed their WAL", named('WalReplay')),
-  get(
+  byGet('/scrape_pools', 'List the scrape jobs', fields({ scrapePools: listOf(text) })),
+  byGet('/scrape_pools/config', 'Get the configuration of a scrape job', yamlText, required(scrapePool)),
+  byGet('/rules', 'List the rule groups of all nodes', named('RuleGroups'), ...ruleFilters),
+  byGet('/alerts', 'List pending and firing alerts', fields({ alerts: listOf(named('Alert')) })),
+  byGet('/alertmanagers', 'List the Alertmanagers that get alerts', named('Alertmanagers')),
+  byGet('/status/config', "Get this node's configuration, without secrets", yamlText),
+  byGet('/status/flags', "Get this node's flags", named('Flags')),
+  byGet('/status/buildinfo', 'Get the version of the API and of Torchring', named('BuildInfo')),
+  byGet('/status/runtimeinfo', "Get this node's start time, retention and last reload", named('RuntimeInfo')),
+  byGet('/status/tsdb', 'Count the series in the heads of all shards', named('HeadStatistics'), limit),
+  byGet('/status/tsdb/blocks', 'List the blocks, summed over all shards', named('Blocks')),
+  byGet('/status/walreplay', "Count this node's workers that have replayed their WAL", named('WalReplay')),
+  byGet(
     '/status/self_metrics',
     "Get this node's own metrics",
     named('MetricFamilies'),
     optional('metric_name_pattern', 'A regular expression that matches the whole name.'),
   ),
-  get('/features', "List this node's features", named('Features')),
-  get('/notifications', "List this node's notices for the web UI", named('Notifications')),
-  get('/notifications/live', 'Follow these notices', ['text/event-stream']),
-  get(
+  byGet('/features', "List this node's features", named('Features')),
+  byGet('/notifications', "List this node's notices for the web UI", named('Notifications')),
+  byGet('/notifications/live', 'Follow these notices', ['text/event-stream']),
+  byGet(
     '/openapi.yaml',
     'Get this document',
     ['application/yaml'],
