@@ -10,6 +10,8 @@ import type { StartTicks } from './start_ticks.ts';
 
 export type RuleGroupMessage =
   | { readonly type: 'slot'; readonly slotMs: number }
+  /** A group with a long interval tries its held rules again. */
+  | { readonly type: 'retry'; readonly timeMs: number }
   | { readonly type: 'evaluated' }
   | { readonly type: 'failed'; readonly error: unknown }
   /** The alerting leader has changed, and needs all active alerts. */
@@ -45,6 +47,8 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     this.#schedule(context);
     // The first evaluation tries again, and reports a failure.
     await this.#group.takeOver().catch(() => undefined);
+    // The saved state may have a hold that needs a retry.
+    if (Number.isFinite(this.#group.nextRetryMs)) this.#schedule(context);
   }
 
   stopped(): void {
@@ -55,6 +59,9 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     switch (message.type) {
       case 'slot':
         this.#evaluate(message.slotMs, context);
+        break;
+      case 'retry':
+        this.#retry(message.timeMs, context);
         break;
       case 'evaluated':
         this.#isEvaluating = false;
@@ -107,7 +114,15 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
     this.#followClock(context);
     const nowMs = context.clock.nowMs();
     const slotMs = this.#group.nextSlotMs(nowMs);
-    context.startTimer('slot', Math.max(0, slotMs - nowMs), { type: 'slot', slotMs });
+    const timeMs = Math.max(Math.floor(nowMs), this.#group.nextRetryMs);
+    const message: RuleGroupMessage = timeMs < slotMs ? { type: 'retry', timeMs } : { type: 'slot', slotMs };
+    context.startTimer('slot', Math.max(0, Math.min(timeMs, slotMs) - nowMs), message);
+  }
+
+  #retry(timeMs: number, context: ActorContext<RuleGroupMessage>): void {
+    if (this.#isEvaluating) return;
+    if (this.#followClock(context)) this.#schedule(context);
+    else this.#await(this.#group.retry(timeMs, context.signal), context);
   }
 
   #evaluate(slotMs: number, context: ActorContext<RuleGroupMessage>): void {
@@ -118,14 +133,21 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
       this.#schedule(context);
       return;
     }
-    this.#isEvaluating = true;
     const { signal } = context;
     const evaluate = async (): Promise<void> => {
       signal.throwIfAborted();
       await this.#group.evaluate(slotMs, signal);
     };
-    context.pipe(
+    this.#await(
       this.#deps.ticks?.next(this.#group.schedule.intervalMs)?.then(evaluate) ?? evaluate(),
+      context,
+    );
+  }
+
+  #await(evaluation: Promise<void>, context: ActorContext<RuleGroupMessage>): void {
+    this.#isEvaluating = true;
+    context.pipe(
+      evaluation,
       () => ({ type: 'evaluated' }),
       (error) => ({ type: 'failed', error }),
     );

@@ -4,6 +4,8 @@ import {
   AlertMemory,
   type BatchQueryFunc,
   type Confinement,
+  isRuleFault,
+  mayMatch,
   PartialWriteError,
   type PlannedRead,
   type QueryResponse,
@@ -19,7 +21,8 @@ import {
   sharedTurn,
 } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
-import { fromFlat, isSubscope, scopeTest, type WriteBatch } from '../../lib/model/index.ts';
+import { compileScope, fromFlat, isSubscope, type WriteBatch } from '../../lib/model/index.ts';
+import { isMemoryError } from '../../lib/promql/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
 import type { Engine } from '../../query/promql/index.ts';
@@ -145,18 +148,19 @@ export class RuleSources {
               ),
           )
           .then(responseOf, (error: unknown) => {
-            if (!this.#deps.view.isSplitting || signal.aborted || partialData === 'evaluate') throw error;
-            // No shard is readable for a worker that is splitting its stores.
+            const hasOtherCause = signal.aborted || isRuleFault(error) || isMemoryError(error);
+            if (!this.#deps.view.isSplitting || hasOtherCause || partialData === 'evaluate') throw error;
+            // A worker that is splitting its stores can read no shard. The rule is held as if all shards were down.
             return { vector: [], incomplete: true, lacksPast: true, warnings: [errorText(error)] };
           }),
       queryBatch: confinement === undefined ? this.#queryBatch : undefined,
       holdReason: (type) => this.#disks.holdReason(type),
       missingSamples: async (metrics) => {
         const { refused, skipped } = await callThread(this.#deps.support, missingSamplesCall, metrics);
-        const isReadable = reads && scopeTest(reads);
+        const scope = reads && compileScope(reads);
         const readable = refused
           .map((one) => ({ ...one, labels: fromFlat(one.labels) }))
-          .filter(({ labels, isPartial }) => isPartial === true || isReadable?.(labels) !== false);
+          .filter((one) => scope?.some((matchers) => mayMatch(matchers, one)) !== false);
         return { refused: readable, skipped };
       },
       metricsRead: (expr) => this.#deps.queries.metricsRead(expr),

@@ -18,7 +18,10 @@ export interface Alert {
   /** The end time that was last sent to the receiver. */
   validUntilMs: number | undefined;
   keepFiringSinceMs: number | undefined;
-  /** The first evaluation that would have resolved it, while a hold delays that. */
+  /**
+   * Set while holds delay the alert's next change: the earliest time at which it could have fired (if it is pending) or
+   * resolved (if it is firing) without them. The change happens at most five minutes after this time.
+   */
   heldSinceMs?: number | undefined;
   /** Set if it fired before an outage or a jump in time. Its inputs may lack samples until this time, or until it is seen again. */
   awaitedUntilMs?: number | undefined;

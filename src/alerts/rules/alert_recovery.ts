@@ -15,7 +15,7 @@ const evaluationsBeforeRestore = 2;
 /** Attempts to restore from incomplete data before the rule continues without its state. */
 const restoreAttemptsMax = 10;
 
-type Deps = Pick<RuleGroupDeps, 'shared' | 'readSeries' | 'clock' | 'log'>;
+type Deps = Pick<RuleGroupDeps, 'shared' | 'readSeries' | 'stepInputs' | 'clock' | 'log'>;
 
 interface RecoveryEvents {
   /** The rules' alerts are about to be replaced by the saved ones. */
@@ -60,15 +60,24 @@ export class AlertRecovery {
 
   /** Call before the rule's query. Throws if the rule must not evaluate this slot. */
   async prepare(rule: AlertingRule, slotMs: number, signal: AbortSignal): Promise<void> {
-    const { shared, readSeries, clock } = this.#deps;
+    const { shared, readSeries, stepInputs, clock, log } = this.#deps;
     const { options, schedule, queryOffsetMs } = this.#group;
     if (shared.isSuspended) throw new RuleSuspendedError();
     if (shared.mustTakeOver) await this.takeOver();
-    // One attempt only: a read that keeps failing must not stop the rule for good.
     if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
-    const timeMs = slotMs - queryOffsetMs;
-    const resumption = { ...options.restore, ...schedule, slotMs, timeMs, readSeries, clock, signal };
-    this.#events.onResumed(rule, await resumeRule(rule, resumption));
+    const times = {
+      slotMs,
+      timeMs: slotMs - queryOffsetMs,
+      servingSinceMs: stepInputs?.servingSinceMs() ?? slotMs,
+    };
+    try {
+      const resumption = { ...options.restore, ...schedule, ...times, readSeries, clock, signal };
+      this.#events.onResumed(rule, await resumeRule(rule, resumption));
+    } catch (error) {
+      signal.throwIfAborted();
+      // The rule continues with its saved alerts. If data is missing, its own query finds that out and holds it.
+      log.warn({ rule: rule.name, err: error }, 'restoring alert state failed');
+    }
   }
 
   /** Call after each evaluation of the group. Restores the `for` state when that is due. */

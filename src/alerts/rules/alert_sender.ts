@@ -12,6 +12,8 @@ const alertsPerPostMax = 1000;
 type Deps = Pick<RuleGroupDeps, 'sendAlerts' | 'shared' | 'onRefusal' | 'clock' | 'log' | 'metrics'>;
 
 export class AlertSender {
+  /** The rules whose alerts could not be saved or posted at the last attempt. */
+  readonly unsent: Set<AlertingRule> = new Set();
   readonly #group: GroupSetup;
   readonly #deps: Deps;
   readonly #large: LargeRules;
@@ -25,16 +27,23 @@ export class AlertSender {
   /** Saves the alerts first, so that the group's next node knows of every alert that was sent. */
   send(rule: AlertingRule, { slotMs, signal, sends }: Step): void {
     const { options, schedule } = this.#group;
-    const post = async (): Promise<void> => {
+    this.unsent.delete(rule);
+    const post = async (isSaved: boolean): Promise<void> => {
+      if (!isSaved && rule.alertCount > 0) this.unsent.add(rule);
       const due = rule.alertsToSend(slotMs, options.resendDelayMs, schedule.intervalMs);
       await this.#post(rule, due, slotMs, signal);
     };
     sends.push(this.#deps.shared.save(rule).then(post));
   }
 
-  /** For a rule that was not evaluated: the receiver would consider its alerts resolved. The heartbeat must lapse instead. */
+  /**
+   * Sends the alerts of a rule that could not be evaluated, or the receiver would let them expire. A heartbeat alert is not
+   * sent, because its absence is how the receiver learns that rules do not run.
+   */
   renew(rule: AlertingRule, step: Step): void {
-    if (!isHeartbeat(rule.labels)) this.send(rule, step);
+    // A query that timed out has taken two minutes, so the alerts may have become due since the slot.
+    const slotMs = Math.max(step.slotMs, Math.floor(this.#deps.clock.nowMs()));
+    if (!isHeartbeat(rule.labels)) this.send(rule, { ...step, slotMs });
   }
 
   /** Sends every firing and recently resolved alert of these rules again. */
@@ -54,7 +63,7 @@ export class AlertSender {
     await Promise.all(posts);
   }
 
-  /** Alerts that could not be sent count as unsent, so the next evaluation retries them. */
+  /** Alerts that could not be sent count as unsent, so the next evaluation or retry sends them. */
   async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number, signal: AbortSignal): Promise<void> {
     const { shared, clock, onRefusal, metrics, log } = this.#deps;
     const { config, options, key } = this.#group;
@@ -76,6 +85,7 @@ export class AlertSender {
         for (const alert of alerts) alert.lastSentAtMs = slotMs;
       }
     } catch (error) {
+      this.unsent.add(rule);
       metrics.alertSendFailures.inc({ rule_group: key });
       log.warn({ group: config.name, rule: rule.name, err: error }, 'sending alerts failed');
     }

@@ -32,8 +32,8 @@ import {
 } from './alert.ts';
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
-import { AlertMemoryError, DuplicateLabelsError, RuleLimitError } from './errors.ts';
-import { Hold, type HoldContext } from './hold.ts';
+import { AlertMemoryError, DuplicateLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
+import { Hold, type HoldContext, isOverdue, slotOf } from './hold.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { QueryFunc, QueryResponse, VectorSample } from './types.ts';
 
@@ -169,21 +169,56 @@ export class AlertingRule {
 
   /**
    * Advances every alert and returns the samples to write; the caller adds timestamps. The state is unchanged if the
-   * query fails, the alerts do not fit in memory, or the rule is held (which throws PartialDataError).
+   * query fails or the alerts do not fit in memory. A rule that is held throws PartialDataError, and advances only the
+   * alerts that have waited five minutes.
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
-    const { timeMs, signal } = context;
     const response = await responseOf(this.config.expr, context);
-    const sinceMs = this.hold.admit(response, context);
-    this.hold.discountKeptTime(this.#active.values(), timeMs);
+    // This retry is only for a delayed resolution. The other alerts have had their evaluation.
+    if (context.slotMs !== undefined && this.hold.endMs === undefined)
+      return this.#endDelays(response, context);
+    const { isKept, sinceMs } = this.hold.admit(response, context);
+    if (isKept) {
+      await this.#advanceOverdue(response, context);
+      throw new PartialDataError(response.warnings);
+    }
     const found = await this.#foundAlerts(response.vector, context);
+    this.hold.release(this.#active.values(), found, this.config, context);
     const ending = this.alerts.filter(
       (alert) =>
-        alert.state === 'firing' && !found.has(alert.labels.key()) && !this.#keepsFiring(alert, timeMs),
+        alert.state === 'firing' &&
+        !found.has(alert.labels.key()) &&
+        !this.#keepsFiring(alert, slotOf(context)),
     );
     const delayed = await this.hold.delay(ending, sinceMs, context);
-    signal.throwIfAborted();
+    context.signal.throwIfAborted();
     return this.advance(found, context, new Set(delayed));
+  }
+
+  /**
+   * Fires the overdue pending alerts that the result has, and resolves the overdue firing alerts that it lacks. A pending
+   * alert that an incomplete result lacks stays pending, because starting its `for` again would delay it further.
+   */
+  async #advanceOverdue({ vector }: QueryResponse, context: EvaluationContext): Promise<void> {
+    const overdue = this.alerts.filter((alert) => isOverdue(alert, context));
+    if (overdue.length === 0) return;
+    const found = await this.#foundAlerts(vector, context);
+    await forEachPaced(overdue, context, (alert) => {
+      const key = alert.labels.key();
+      const again = found.get(key);
+      if (again !== undefined) this.#merge(key, again);
+      if (again !== undefined || alert.state === 'firing')
+        this.#advance(key, alert, again !== undefined, context);
+    });
+  }
+
+  async #endDelays(response: QueryResponse, context: EvaluationContext): Promise<VectorSample[]> {
+    await this.#advanceOverdue(response, context);
+    const active = this.alerts.filter(({ state }) => state !== 'inactive');
+    const isDelayed = ({ state, heldSinceMs }: Alert): boolean =>
+      state === 'firing' && heldSinceMs !== undefined;
+    this.hold.noteDelayed(active.filter(isDelayed).length);
+    return this.restored ? active.flatMap((alert) => this.#samples(alert)) : [];
   }
 
   /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */
@@ -199,7 +234,7 @@ export class AlertingRule {
     const samples: VectorSample[] = [];
     let activeCount = 0;
     await forEachPaced(this.#active, context, ([key, alert]) => {
-      if (!delayed?.has(alert) && !this.#advance(key, alert, found.has(key), context.timeMs)) return;
+      if (!delayed?.has(alert) && !this.#advance(key, alert, found.has(key), context)) return;
       activeCount++;
       if (this.restored) samples.push(...this.#samples(alert));
     });
@@ -216,7 +251,7 @@ export class AlertingRule {
       known.value = found.value;
       known.annotations = found.annotations;
       known.isUnreplicated &&= found.isUnreplicated;
-      if (known.heldSinceMs !== undefined) known.heldSinceMs = undefined;
+      if (known.heldSinceMs !== undefined && known.state === 'firing') known.heldSinceMs = undefined;
       if (known.awaitedUntilMs !== undefined)
         Object.assign(known, { awaitedUntilMs: undefined, isRestored: false });
       return;
@@ -249,7 +284,7 @@ export class AlertingRule {
     const functions = this.#functionsFor(context);
     await forEachPaced(vector, context, async (sample) => {
       const expand = this.#expander(sample, context, pace, reserve, functions);
-      const alert = pendingAlert(await this.#labels(sample, expand), sample.value, context.timeMs);
+      const alert = pendingAlert(await this.#labels(sample, expand), sample.value, slotOf(context));
       if (found.has(alert.labels.key())) throw new DuplicateLabelsError('alert');
       alert.annotations = await this.#annotations(expand);
       if (isStorm) alert.isUnreplicated = true;
@@ -337,17 +372,18 @@ export class AlertingRule {
   }
 
   /** Advances one alert by one evaluation. Returns whether it is pending or firing afterwards. */
-  #advance(key: string, alert: Alert, found: boolean, timeMs: number): boolean {
-    const { forMs } = this.config;
+  #advance(key: string, alert: Alert, found: boolean, context: HoldContext): boolean {
+    const [{ forMs }, { timeMs }, slotMs] = [this.config, context, slotOf(context)];
     if (found) alert.keepFiringSinceMs = undefined;
-    else if (!this.#keepsFiring(alert, timeMs)) {
+    else if (!this.#keepsFiring(alert, slotMs)) {
       this.#resolve(key, alert, timeMs);
       return false;
     }
-    if (alert.state === 'pending' && timeMs - alert.activeAtMs >= forMs) {
+    if (alert.state === 'pending' && slotMs - alert.activeAtMs >= forMs) {
       alert.state = 'firing';
       alert.firedAtMs = timeMs;
-    } else if (alert.state === 'firing' && timeMs - alert.activeAtMs < forMs) {
+      if (alert.heldSinceMs !== undefined) alert.heldSinceMs = undefined;
+    } else if (alert.state === 'firing' && slotMs - alert.activeAtMs < forMs) {
       // `for` was increased, or the restored activation time is later.
       alert.state = 'pending';
       alert.firedAtMs = undefined;

@@ -1,4 +1,5 @@
 import { CodedError } from '../../lib/base/index.ts';
+import { QueryError } from '../../lib/promql/index.ts';
 
 export class DuplicateLabelsError extends CodedError {
   override readonly name = 'DuplicateLabelsError';
@@ -69,4 +70,15 @@ export class OutsideScopeError extends CodedError {
       `the result ${result} is outside the group's selectors ${scope}; keep their labels in the expression, or set them in the rule's labels`,
     );
   }
+}
+
+/**
+ * Whether the rule fails because of its own expression or labels, as with "many-to-many matching not allowed". It would fail
+ * in Prometheus too, which then sends nothing, so that the rule's alerts expire. Every other failure means that memory or
+ * time ran out, or that a part of the cluster failed. That says nothing about the alerts, so they are renewed.
+ */
+export function isRuleFault(error: unknown): boolean {
+  if (error instanceof QueryError)
+    return error.limit === undefined && (error.errorType === 'execution' || error.errorType === 'bad_data');
+  return [DuplicateLabelsError, RuleLimitError, OutsideScopeError].some((kind) => error instanceof kind);
 }

@@ -8,9 +8,9 @@ import type { Alert } from './alert.ts';
 import type { AlertRecovery } from './alert_recovery.ts';
 import type { AlertSender } from './alert_sender.ts';
 import { AlertingRule, type EvaluationContext, responseOf } from './alerting_rule.ts';
-import { AlertMemoryError, PartialDataError, RuleSuspendedError } from './errors.ts';
+import { AlertMemoryError, isRuleFault, PartialDataError, RuleSuspendedError } from './errors.ts';
 import type { GroupSetup, RuleGroupDeps } from './group_deps.ts';
-import { holdMaxMs } from './hold.ts';
+import { limitedIntervalOf } from './hold.ts';
 import { hasHalved, type LargeRules, smallAlertsMax } from './large_rules.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { withMissingInputs } from './missing_inputs.ts';
@@ -53,17 +53,39 @@ export class Evaluator {
   /** Resolves when all results are written. The alerts may still be on their way. Rejects only when aborted. */
   async evaluate(slotMs: number, signal: AbortSignal): Promise<Step> {
     await this.#missedSteps?.catchUp(slotMs, signal);
-    const round: Round = { group: this, written: [] };
-    const startMs = this.#deps.clock.monotonicMs();
-    const step: Step = { slotMs, startMs, signal, round, sends: [], unwritten: [], samplesWritten: 0 };
+    const step = this.#beginStep(slotMs, signal);
     for (const [i, rule] of this.#group.rules.entries()) {
       signal.throwIfAborted();
       await this.#evaluateRule(i, rule, step);
-      round.written.push(...metricsWritten(rule));
+      step.round.written.push(...metricsWritten(rule));
       if (this.#batches?.isRead(i + 1) !== true) await this.#writeResults(step);
     }
-    this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - startMs);
+    this.#missedSteps?.evaluated(this.#deps.clock.monotonicMs() - step.startMs);
     return step;
+  }
+
+  /** Evaluates only these rules, with the data at `timeMs`, in place of their held evaluation at `retriedSlotMs`. */
+  async retry(
+    rules: ReadonlySet<Rule>,
+    timeMs: number,
+    retriedSlotMs: number,
+    signal: AbortSignal,
+  ): Promise<Step> {
+    const step = { ...this.#beginStep(timeMs, signal), retriedSlotMs };
+    for (const [i, rule] of this.#group.rules.entries()) {
+      signal.throwIfAborted();
+      if (!rules.has(rule)) continue;
+      await this.#evaluateRule(i, rule, step);
+      step.round.written.push(...metricsWritten(rule));
+      await this.#writeResults(step);
+    }
+    return step;
+  }
+
+  #beginStep(slotMs: number, signal: AbortSignal): Step {
+    const round: Round = { group: this, written: [] };
+    const startMs = this.#deps.clock.monotonicMs();
+    return { slotMs, startMs, signal, round, sends: [], unwritten: [], samplesWritten: 0 };
   }
 
   /** Evaluates the steps that were filled in once more, to report those whose inputs have changed since. */
@@ -80,7 +102,8 @@ export class Evaluator {
   async #evaluateRule(index: number, rule: Rule, step: Step): Promise<void> {
     const { clock } = this.#deps;
     const { slotMs, signal, round } = step;
-    const batched = await this.#batches?.take(index, slotMs - this.#group.queryOffsetMs, signal, round);
+    const batches = step.retriedSlotMs === undefined ? this.#batches : undefined;
+    const batched = await batches?.take(index, slotMs - this.#group.queryOffsetMs, signal, round);
     const isSlow = this.#parts.large.isRunning(rule) || this.#parts.large.isResting(rule);
     if (isSlow && rule instanceof AlertingRule && (await this.#defers(rule, step))) return;
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
@@ -147,7 +170,10 @@ export class Evaluator {
     const { slotMs, signal, round } = step;
     if (rule instanceof AlertingRule) await this.#parts.recovery.prepare(rule, slotMs, signal);
     const reason = this.#partialData === 'hold' ? this.#deps.holdReason(rule.type) : undefined;
-    if (reason !== undefined) throw new PartialDataError([reason]);
+    if (reason !== undefined) {
+      if (rule instanceof AlertingRule) rule.hold.keepWithoutLimit(step.retriedSlotMs ?? slotMs);
+      throw new PartialDataError([reason]);
+    }
     const timeMs = slotMs - this.#group.queryOffsetMs;
     const response =
       batched ?? (await this.#deps.query(rule.config.expr, timeMs, signal, this.#group.config, round));
@@ -182,6 +208,9 @@ export class Evaluator {
     } catch (error) {
       run.durationMs = clock.monotonicMs() - startMs;
       this.#failed(run, error, step);
+      if (!(rule instanceof AlertingRule) || isRuleFault(error)) return;
+      if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
+      this.#parts.sender.renew(rule, step);
     }
   }
 
@@ -232,16 +261,11 @@ export class Evaluator {
     const { metrics, log } = this.#deps;
     step.signal.throwIfAborted();
     rule.status.fail(errorText(error));
-    rule.status.failures++;
+    if (step.retriedSlotMs === undefined) rule.status.failures++;
     if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, step.slotMs, error);
     const isHeld = error instanceof PartialDataError || error instanceof RuleSuspendedError;
     (isHeld ? metrics.held : metrics.evaluationFailures).inc({ rule_group: this.#group.key });
-    if (rule instanceof AlertingRule) {
-      if (error instanceof PartialDataError) rule.hold.keptMs += this.#group.schedule.intervalMs;
-      if (!isHeld) rule.hold.effect = undefined;
-      if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
-      if (isHeld || error instanceof AlertMemoryError) this.#parts.sender.renew(rule, step);
-    }
+    if (rule instanceof AlertingRule && !isHeld) rule.hold.effect = undefined;
     // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
     if (!wasFailing) {
       log.warn(
@@ -262,6 +286,7 @@ export class Evaluator {
     return {
       ...context,
       response,
+      slotMs: step.retriedSlotMs,
       lackingInputs: (alerts) => this.#lackingInputs(rule, alerts, step),
       // The queries of templates may read any earlier result.
       query: (...args) => this.#writeResults(step).then(() => context.query(...args)),
@@ -280,11 +305,14 @@ export class Evaluator {
     const { stepInputs, readSeries, missingSamples, expressionsOf, clock } = this.#deps;
     if (this.#partialData !== 'hold' || isHeartbeat(rule.labels)) return [];
     if (!stepInputs || !readSeries) return [];
+    // A tenant's group sets the tenant label too, even if it reads the series of other tenants.
+    const tenant = this.#group.config.confinement?.tenant;
+    const ownLabels = tenant ? rule.labels.with(tenant.label, tenant.value) : rule.labels;
     return withMissingInputs(
       alerts,
       {
         expr: rule.config.expr,
-        ownLabels: rule.labels,
+        ownLabels,
         timeMs: slotMs - this.#group.queryOffsetMs,
         clock,
         signal,
@@ -300,11 +328,7 @@ export class Evaluator {
       limit: this.#group.config.limit,
       query: (expr, timeMs, querySignal) => this.#deps.query(expr, timeMs, querySignal, this.#group.config),
       partialData: this.#partialData,
-      // An evaluation is held only if the next one comes in time. A group that asks for the hold has no limit.
-      holdAgeMaxMs:
-        this.#group.config.partialData === 'hold'
-          ? Number.POSITIVE_INFINITY
-          : holdMaxMs - this.#group.schedule.intervalMs,
+      limitedIntervalMs: limitedIntervalOf(this.#group.config, this.#group.schedule),
       clock: this.#deps.clock,
       signal,
       beginCharge: this.#deps.beginCharge,

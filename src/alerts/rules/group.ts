@@ -11,12 +11,13 @@ import type { RuleGroupConfig } from './config.ts';
 import { confiner } from './confinement.ts';
 import { Evaluator } from './evaluator.ts';
 import type { GroupSetup, RuleGroupDeps, RuleGroupOptions } from './group_deps.ts';
+import { HoldRetries } from './hold_retries.ts';
 import { LargeRules } from './large_rules.ts';
 import { forgetGroup } from './metrics.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { resumeAfterJump } from './resume.ts';
 import type { Rule } from './rule.ts';
-import { type GroupSchedule, nextSlot, scheduleOf } from './schedule.ts';
+import { type GroupSchedule, nextSlot, scheduleOf, slotBefore } from './schedule.ts';
 import { StepGaps } from './step_gaps.ts';
 
 /** Names a group in metrics and the API; group names need not be unique across files. */
@@ -53,6 +54,7 @@ export class RuleGroup {
   readonly #recovery: AlertRecovery;
   readonly #sender: AlertSender;
   readonly #evaluator: Evaluator;
+  readonly #retries: HoldRetries;
   #lastSlotMs: number | undefined;
   #isNew = true;
   /** The start of the running evaluation, or of the first in a run of evaluations that overran the interval. */
@@ -85,6 +87,7 @@ export class RuleGroup {
       onResumed: (rule, lastSlotMs) => gaps.resume(rule, lastSlotMs),
     });
     this.#sender = new AlertSender(setup, deps, large);
+    this.#retries = new HoldRetries(setup, deps, this.#sender.unsent);
     this.#evaluator = new Evaluator(setup, deps, {
       recovery: this.#recovery,
       sender: this.#sender,
@@ -132,9 +135,10 @@ export class RuleGroup {
 
   #shift(shiftMs: number): void {
     this.#evaluator.forgetSteps();
+    this.#retries.shift(shiftMs);
     if (this.#lastSlotMs !== undefined) this.#lastSlotMs += shiftMs;
     for (const { hold, alerts } of this.alertingRules) {
-      if (hold.incompleteSinceMs !== undefined) hold.incompleteSinceMs += shiftMs;
+      hold.shift(shiftMs);
       for (const alert of alerts) shiftAlert(alert, shiftMs);
     }
   }
@@ -162,6 +166,7 @@ export class RuleGroup {
     this.#isNew = false;
     await this.#recovery.evaluated(signal);
     this.evaluationDurationMs = this.#deps.clock.monotonicMs() - startMs;
+    this.#retries.attempted(slotMs, this.evaluationDurationMs);
     const isStormEnding = this.rules.some((rule) => this.#large.isRunning(rule) && !rule.status.isDeferred);
     if (this.evaluationDurationMs <= this.schedule.intervalMs && !isStormEnding)
       this.#busySinceMs = undefined;
@@ -170,6 +175,26 @@ export class RuleGroup {
     this.#deps.metrics.groupDuration.observe(this.evaluationDurationMs / 1000);
     this.#deps.metrics.lastDuration.set(group, this.evaluationDurationMs / 1000);
     this.#deps.metrics.lastEvaluation.set(group, this.lastEvaluationMs / 1000);
+  }
+
+  /** When `retry` is due. Infinity unless the group has a long interval and something to retry. */
+  get nextRetryMs(): number {
+    return this.#retries.dueMs;
+  }
+
+  /** Evaluates the held rules again, between two slots. Rejects only when aborted. */
+  async retry(timeMs: number, signal: AbortSignal): Promise<void> {
+    const { clock, shared } = this.#deps;
+    const startMs = clock.monotonicMs();
+    await this.takeOver().catch(() => undefined);
+    // After a move, the evaluation that was held ran on another node.
+    const slotMs = this.#lastSlotMs ?? slotBefore(this.schedule, timeMs);
+    const rules = this.#retries.rulesAt(timeMs);
+    const step = await this.#evaluator.retry(rules, timeMs, slotMs, signal);
+    for (const rule of [...this.#sender.unsent]) if (!rules.has(rule)) this.#sender.send(rule, step);
+    void shared.saveHolds();
+    await Promise.all(step.sends);
+    this.#retries.attempted(timeMs, clock.monotonicMs() - startMs);
   }
 
   /** Returns the number of slots that were missed before this one. */

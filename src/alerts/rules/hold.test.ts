@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Registry } from '../../lib/base/index.ts';
+import fc from 'fast-check';
+import { CodedError, Registry } from '../../lib/base/index.ts';
 import { Labels, Matcher, MatchType } from '../../lib/model/index.ts';
+import {
+  ExecutionError,
+  MemoryLimitError,
+  NodeMemoryError,
+  QueryTimeoutError,
+  TooManySamplesError,
+} from '../../lib/promql/index.ts';
 import type { RuleGroupConfig } from './config.ts';
-import { PartialDataError } from './errors.ts';
 import type { RuleGroup } from './group.ts';
 import type { RuleGroupDeps } from './group_deps.ts';
 import { createRuleMetrics } from './metrics.ts';
@@ -19,6 +26,7 @@ const up = Labels.fromRecord({ __name__: 'up', job: 'j', instance: 'a' });
 /** A group whose one input, `up`, is stored at time 0 only. */
 class Scene extends RuleWorld {
   isSkipped = false;
+  isDiskFull = false;
   readonly registry = new Registry();
   readonly #deps: Partial<RuleGroupDeps> = {
     metrics: createRuleMetrics(this.registry),
@@ -30,6 +38,8 @@ class Scene extends RuleWorld {
       servingSinceMs: () => 0,
     },
     expressionsOf: () => [],
+    metricsRead: (expr) => [expr.split(' ')[0] as string],
+    holdReason: () => (this.isDiskFull ? 'a disk is full' : undefined),
     readSeries: async ([name]) => ({
       series: name?.matches('up')
         ? [{ labels: up, timestamps: Float64Array.of(0), values: Float64Array.of(1) }]
@@ -44,6 +54,30 @@ class Scene extends RuleWorld {
 
   groupOf(part: Partial<RuleGroupConfig> = {}, rule: Parameters<typeof ruleConfig>[0] = {}): RuleGroup {
     return this.group(groupConfig([ruleConfig({ alert: 'Down', ...rule })], part), {}, this.#deps);
+  }
+
+  /**
+   * Runs the group's evaluations and retries from time 0 on, as its actor does. Returns each change of the rule's state, such as
+   * `firing at 90`. All times are in seconds.
+   */
+  async changes(
+    group: RuleGroup,
+    untilSeconds: number,
+    resultAt: (seconds: number) => VectorSample[] | QueryResponse,
+  ): Promise<string[]> {
+    const changes = [];
+    for (let slotMs = 0, state = 'inactive'; ; ) {
+      const timeMs = Math.min(slotMs, group.nextRetryMs);
+      if (timeMs > untilSeconds * 1000) return changes;
+      this.nowMs = timeMs;
+      this.answers.set('up == 0', resultAt(timeMs / 1000));
+      const { signal } = new AbortController();
+      await (timeMs === slotMs ? group.evaluate(slotMs, signal) : group.retry(timeMs, signal));
+      if (timeMs === slotMs) slotMs += group.schedule.intervalMs;
+      const before = state;
+      state = group.alertingRules[0]?.state ?? '';
+      if (state !== before) changes.push(`${state} at ${timeMs / 1000}`);
+    }
   }
 
   /** The first letter of the rule's state after each of its next evaluations, which all have this result. */
@@ -111,12 +145,67 @@ test('a skipped scrape does not keep an alert pending', async () => {
 });
 
 test('the time for which a rule is held does not count towards `for`', async () => {
-  for (const held of [incomplete, new PartialDataError(['a disk is full'])]) {
+  const scene = new Scene();
+  const group = scene.groupOf({}, { forMs: 3 * minute });
+  assert.equal(await scene.states(group, 2, down), 'pp');
+  assert.equal(await scene.states(group, 3, incomplete), 'ppp');
+  assert.equal(await scene.states(group, 3, down), 'pff');
+});
+
+test('the time of a full disk does not count towards `for`, however long it lasts', async () => {
+  const scene = new Scene();
+  const group = scene.groupOf({}, { forMs: 3 * minute });
+  assert.equal(await scene.states(group, 2, down), 'pp');
+  scene.isDiskFull = true;
+  assert.equal(await scene.states(group, 20, down), 'p'.repeat(20));
+  scene.isDiskFull = false;
+  assert.equal(await scene.states(group, 3, down), 'pff');
+});
+
+test('any pattern of incomplete results delays firing and resolving by five minutes at most', async () => {
+  const cases = fc.record({
+    interval: fc.constantFrom(15, 40, 60, 120, 240, 300, 600),
+    forSeconds: fc.constantFrom(0, 60, 600),
+    keepSeconds: fc.constantFrom(0, 0, 120),
+    isSkipped: fc.boolean(),
+    // The lengths of the complete and the incomplete periods, which alternate and repeat.
+    periods: fc.array(fc.tuple(fc.constantFrom(10, 30, 200), fc.constantFrom(20, 100, 280, 500)), {
+      minLength: 1,
+      maxLength: 4,
+    }),
+  });
+  const check = fc.asyncProperty(cases, async ({ interval, forSeconds, keepSeconds, isSkipped, periods }) => {
+    const lacksData = periods.flatMap(([whole, partial]) => [
+      ...Array(whole).fill(false),
+      ...Array(partial).fill(true),
+    ]);
+    const times = async (isHealthy: boolean): Promise<number[]> => {
+      const scene = Object.assign(new Scene(), { isSkipped: isSkipped && !isHealthy });
+      const rule = { forMs: forSeconds * 1000, keepFiringForMs: keepSeconds * 1000 };
+      const changes = await scene.changes(
+        scene.groupOf({ intervalMs: interval * 1000 }, rule),
+        3_700,
+        (seconds) => ({
+          vector: seconds >= 500 && seconds < 2_350 ? down : [],
+          incomplete: !isHealthy && lacksData[seconds % lacksData.length],
+          warnings: [],
+        }),
+      );
+      return changes.filter((one) => !one.startsWith('pending')).map((one) => Number(one.split(' ')[2]));
+    };
+    const [expected, found] = [await times(true), await times(false)];
+    assert.deepEqual([expected.length, found.length], [2, 2]);
+    for (const [i, seconds] of expected.entries())
+      assert.ok(Math.abs((found[i] as number) - seconds) <= 300, `${found} instead of ${expected}`);
+  });
+  await fc.assert(check, { numRuns: 150 });
+});
+
+test('repeated holds start no alert that only incomplete results have', async () => {
+  for (const intervalMs of [15_000, 10 * minute]) {
     const scene = new Scene();
-    const group = scene.groupOf({}, { forMs: 3 * minute });
-    assert.equal(await scene.states(group, 2, down), 'pp');
-    assert.equal(await scene.states(group, 3, held), 'ppp');
-    assert.equal(await scene.states(group, 3, down), 'pff');
+    const resultAt = (seconds: number) => (seconds % 120 < 105 ? { ...incomplete, vector: down } : []);
+    assert.deepEqual(await scene.changes(scene.groupOf({ intervalMs }), 3_600, resultAt), []);
   }
 });
 
@@ -131,19 +220,73 @@ test('an unreadable shard, the skipped scrapes after it and a reload share the f
   assert.equal(await scene.states(reloaded, 3, []), 'ffi');
 });
 
-test('a hold ends early if the next evaluation would come after its five minutes', async () => {
-  for (const [minutes, expected] of [
-    [2, 'ffi'],
-    [5, 'fii'],
-    [10, 'iii'],
+test('a hold ends after five minutes, whatever the interval is', async () => {
+  for (const [interval, resolved] of [
+    [40, 1_480],
+    [120, 1_500],
+    [300, 1_500],
+    [600, 1_500],
   ] as const)
     for (const result of [incomplete, []]) {
-      const scene = new Scene();
-      const group = scene.groupOf({ intervalMs: minutes * minute });
-      scene.isSkipped = true;
-      await scene.states(group, 1, down);
-      assert.equal(await scene.states(group, 3, result), expected);
+      const scene = Object.assign(new Scene(), { isSkipped: true });
+      const group = scene.groupOf({ intervalMs: interval * 1000 });
+      const changes = await scene.changes(group, 2_000, (seconds) => (seconds < 1_200 ? down : result));
+      assert.deepEqual(changes, ['firing at 0', `inactive at ${resolved}`]);
     }
+});
+
+test('a retry counts as the evaluation that was held, so it does not change when `for` ends', async () => {
+  for (const forMs of [minute, 10 * minute]) {
+    const scene = new Scene();
+    const group = scene.groupOf({ intervalMs: 10 * minute }, { forMs });
+    const changes = await scene.changes(group, 700, (seconds) => (seconds < 88 ? incomplete : down));
+    assert.deepEqual(changes, ['pending at 90', 'firing at 600']);
+  }
+});
+
+test('a retry first evaluates the held recording rules that the alert reads', async () => {
+  const scene = new Scene();
+  const records = ['up', 'unread'].map((record) => ruleConfig({ record, expr: 'raw' }));
+  const group = scene.groupOf({
+    intervalMs: 10 * minute,
+    rules: [...records, ruleConfig({ alert: 'Down' })],
+  });
+  await scene.changes(group, 100, (seconds) => {
+    scene.answers.set('raw', seconds < 10 ? incomplete : down);
+    return seconds < 10 ? incomplete : [];
+  });
+  assert.deepEqual(scene.written, ['up{instance="a"}@10000=0']);
+  assert.deepEqual(scene.queried.slice(-2), ['raw@10000', 'up == 0@10000']);
+});
+
+test('a group with a long interval repeats a failed post within seconds', async () => {
+  const scene = new Scene();
+  const group = scene.groupOf({ intervalMs: 10 * minute });
+  await scene.changes(group, 100, (seconds) => {
+    scene.sinkError = seconds < 10 ? new Error('no leader') : undefined;
+    return down;
+  });
+  assert.deepEqual([scene.sent.length, scene.nowMs, scene.queried.length], [1, 10_000, 1]);
+});
+
+test('a rule whose query fails renews its alerts, unless it would fail in Prometheus too', async () => {
+  const duplicates = vector([{ __name__: 'a' }, 1], [{ __name__: 'b' }, 1]);
+  for (const [result, isRenewed] of [
+    [new NodeMemoryError(), true],
+    [new MemoryLimitError(1), true],
+    [new TooManySamplesError(), true],
+    [new QueryTimeoutError('query execution'), true],
+    [new CodedError('unavailable', 'a worker has stopped'), true],
+    [new ExecutionError('many-to-many matching not allowed'), false],
+    [duplicates, false],
+  ] as const) {
+    const scene = new Scene();
+    const group = scene.groupOf({ intervalMs: 2 * minute });
+    await scene.states(group, 1, down);
+    assert.equal(await scene.states(group, 10, result), 'f'.repeat(10));
+    const lifetimes = scene.sent.map(({ endsAt }) => Date.parse(endsAt) - scene.nowMs);
+    assert.deepEqual(lifetimes, isRenewed ? [8 * minute] : [], String(result));
+  }
 });
 
 test('the hold begins when keep_firing_for has ended', async () => {

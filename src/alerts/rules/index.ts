@@ -22,6 +22,7 @@ export {
 export { type Confinement, confinementOf, confiner, readsOf } from './confinement.ts';
 export {
   DuplicateLabelsError,
+  isRuleFault,
   PartialDataError,
   PartialWriteError,
   ResultsRefusedError,
@@ -47,7 +48,7 @@ export {
 export { holdMaxMs } from './hold.ts';
 export { smallAlertsMax } from './large_rules.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
-export type { SkippedTargets } from './missing_inputs.ts';
+export { mayMatch, type SkippedTargets } from './missing_inputs.ts';
 export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
 export { ruleProblems } from './problems.ts';
 export { RecordingRule, recordedLabels } from './recording_rule.ts';

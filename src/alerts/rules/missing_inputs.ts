@@ -15,8 +15,19 @@ import type { SeriesReader } from './types.ts';
 interface RefusedSample {
   readonly labels: Labels;
   readonly timeMs: number;
-  /** If set, the entry represents every series that has these labels. */
+  /** If set, the entry represents every series that has these labels and none of the `absentNames`. */
   readonly isPartial?: true;
+  readonly absentNames?: readonly string[];
+}
+
+/** Whether the selector matches the refused series, or for a partial entry, any series that it can represent. */
+export function mayMatch(
+  selector: readonly Matcher[],
+  { labels, isPartial, absentNames }: RefusedSample,
+): boolean {
+  const isKnown = ({ name }: Matcher): boolean =>
+    labels.get(name) !== '' || absentNames?.includes(name) === true;
+  return matchesAll(isPartial ? selector.filter(isKnown) : selector, labels);
 }
 
 export interface SkippedTargets {
@@ -48,7 +59,10 @@ interface Evaluation {
   readonly signal: AbortSignal;
 }
 
-/** Each alert is compared with each skipped series, so as many again count only by their job and instance, and the rest by their job. */
+/**
+ * Each ending alert is compared with each skipped series, so their number must be limited. The first 1,000 series are kept
+ * with all their labels. The next 1,000 entries have only `job` and `instance`, and any further ones only `job`.
+ */
 const skippedSeriesMax = 1_000;
 
 const targetOf = (job = '', instance = ''): Labels => Labels.fromRecord({ job, instance });
@@ -140,10 +154,7 @@ export async function withMissingInputs(
   const { refused, skipped } = await inputs.missingSamples(
     metrics.every((name) => name !== undefined) ? metrics : undefined,
   );
-  const isSelected = ({ labels, isPartial }: RefusedSample): boolean =>
-    selectors.some((matchers) =>
-      matchesAll(isPartial ? matchers.filter(({ name }) => labels.get(name) !== '') : matchers, labels),
-    );
+  const isSelected = (one: RefusedSample): boolean => selectors.some((matchers) => mayMatch(matchers, one));
   const { exact = [], partial = [] } = Object.groupBy(refused.filter(isSelected), ({ isPartial }) =>
     isPartial ? 'partial' : 'exact',
   );

@@ -55,7 +55,14 @@ test('a rule pauses while it reads the `for` state of thousands of alerts after 
 test('a rule pauses while it resumes thousands of alerts after a move', async () => {
   const { rule, clock, pauses } = slowRule();
   const times = { timeMs: hourMs, slotMs: hourMs, intervalMs: 60_000 };
-  await resumeRule(rule, { ...defaultRestoreOptions, ...times, readSeries, clock, signal });
+  await resumeRule(rule, {
+    ...defaultRestoreOptions,
+    ...times,
+    servingSinceMs: 0,
+    readSeries,
+    clock,
+    signal,
+  });
   assert.equal(rule.inheritedActiveAtMs?.size, instances.length);
   assert.equal(pauses.length, 4);
 });

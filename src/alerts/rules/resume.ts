@@ -20,6 +20,8 @@ export interface ResumeOptions {
   readonly slotMs: number;
   readonly intervalMs: number;
   readonly outageToleranceMs: number;
+  /** When this node began to evaluate rules. */
+  readonly servingSinceMs: number;
   readonly readSeries: SeriesReader;
   readonly clock: Clock;
   readonly signal: AbortSignal;
@@ -42,8 +44,12 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     ([, { ageMs, activeAtMs }]) => ageMs <= gapMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
   );
   rule.inheritedActiveAtMs = new Map(recent.map(([key, { activeAtMs }]) => [key, activeAtMs]));
-  rule.restored = recorded.size === 0 || recent.length > 0;
+  // Old samples do not always mean an outage. A rule that is held writes none, and newer ones may be on a node that is down.
+  const wasRunning =
+    rule.hold.incompleteSinceMs !== undefined || (incomplete && slotMs - options.servingSinceMs > gapMsMax);
+  rule.restored = recorded.size === 0 || recent.length > 0 || (wasRunning && rule.alerts.length > 0);
   const kept = rule.alerts.filter((alert) => {
+    if (wasRunning) return true;
     const gapMs = recorded.get(alert.labels.key())?.ageMs ?? (incomplete ? 0 : slotMs - alert.activeAtMs);
     const isOutage = gapMs > gapMsMax;
     if (alert.state === 'firing' && gapMs > 2 * intervalMs) {

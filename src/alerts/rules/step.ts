@@ -4,6 +4,8 @@ import type { Round, VectorSample } from './types.ts';
 /** One evaluation of a group. */
 export interface Step {
   readonly slotMs: number;
+  /** Only a retry of held rules has this: the evaluation that it repeats. Its own `slotMs` is the time of the retry. */
+  readonly retriedSlotMs?: number | undefined;
   /** On the monotonic clock. */
   readonly startMs: number;
   readonly signal: AbortSignal;

@@ -11,7 +11,7 @@ test('refused series beyond the limit are remembered by their metric and job', (
     void builder.add(Labels.fromRecord({ __name__: name, job: 'shop', id: `${id}` }), systemClock.nowMs(), 1);
   for (let id = 0; id < 1_000; id++) add('exploding', id);
   add('watched', 0);
-  const refusals = new RecentRefusals(systemClock);
+  const refusals = new RecentRefusals(systemClock, () => ({}));
   refusals.note(builder.finish(), new Uint8Array(1_001).fill(SampleVerdict.limited));
   assert.deepEqual(
     refusals.list(['watched']).map(({ labels, isPartial }) => [labels, isPartial]),

@@ -112,7 +112,7 @@ export class Router {
       (shard) => this.write(shard, new WriteBatchBuilder().finish()),
       { ...totals, clock, log },
     );
-    this.refusals = new RecentRefusals(clock);
+    this.refusals = new RecentRefusals(clock, () => view.policy);
     this.owners = new OwnerWatch(view);
     this.own = new OwnAppends(view, {
       clock,
