@@ -4,7 +4,7 @@ import type { HeadIndex } from './head_index.ts';
 
 /** Pairs counted between two pauses. */
 const pairsPerStep = 1024;
-/** Counting a pair with more series may have to sort them, and is a step of its own. */
+/** Counting a pair with more series may have to read them all after a split, and is a step of its own. */
 const quickSeriesMax = 256;
 
 /** Cardinality of the given shards, or of all; each list has the `topMax` largest entries. */

@@ -68,7 +68,8 @@ function* fromPairs(
       // During a pause the pair may have gone, or its number may have been reused.
       if (pairs.uses(pair) === 0 || pairs.name(pair) !== label) continue;
       looks++;
-      if ((name !== undefined && found.has(pairs.value(pair))) || !postings.some(pair, counts)) continue;
+      if ((name !== undefined && found.has(pairs.value(pair))) || !postings.some(pair, wanted, counts))
+        continue;
       found.add(name === undefined ? label : pairs.value(pair));
       if (name === undefined) break;
     }

@@ -23,3 +23,40 @@ test('new series take their places in a long list without a look at most of its 
     );
   }
 });
+
+test('counting the series of some shards sorts nothing, and looks at few keys of a long list', () => {
+  const random = seededRandom(2);
+  const keys: number[] = [];
+  const listed = new Set<number>();
+  let lookups = 0;
+  const keyOf = (slot: number) => {
+    lookups++;
+    return keys[slot] as number;
+  };
+  const list = new SlotList();
+  for (let round = 0; round < 60; round++) {
+    for (let left = random.below(2) === 0 ? random.below(20) : 5000; left > 0; left--) {
+      listed.add(keys.length);
+      list.add(keys.push(random.below(40) * slotsMax + keys.length) - 1, keyOf);
+    }
+    const isSplit = round % 20 === 19;
+    if (isSplit) {
+      for (const slot of listed) if (slot % 2 === 0) keys[slot] = (keys[slot] as number) + 40 * slotsMax;
+      list.forgetOrder();
+    }
+    const shards = new Set(Array.from({ length: 10 }, () => random.below(80)));
+    const { unsortedCount } = list;
+    lookups = 0;
+    const expected = [...listed].filter((slot) => shards.has(Math.floor((keys[slot] as number) / slotsMax)));
+    assert.equal(list.countIn(shards, keyOf), expected.length);
+    assert.ok(isSplit || lookups < 3500, `${lookups} lookups for ${listed.size} series`);
+    assert.equal(list.unsortedCount, unsortedCount);
+    if (isSplit || random.below(4) === 0)
+      list.remove(
+        0,
+        Number.POSITIVE_INFINITY,
+        keyOf,
+        (slot) => slot % 7 === round % 7 && listed.delete(slot),
+      );
+  }
+});

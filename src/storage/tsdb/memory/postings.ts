@@ -19,11 +19,18 @@ export interface SlotRange {
 
 const emptyRange: SlotRange = { slots: new Uint32Array(0), from: 0, to: 0 };
 
+/** From this many unsorted slots on, a list keeps their number for each shard, so that counting need not read them. */
+const talliedMin = 1024;
+
+const shardOfKey = (key: number): number => Math.floor(key / slotsMax);
+
 /** Slots in key order, the last few in order of arrival. */
 export class SlotList {
   #slots = new Uint32Array(4);
   #count = 0;
   #sorted = 0;
+  /** The number of unsorted slots by shard. See `talliedMin`. */
+  #tally: Uint32Array | undefined;
 
   get count(): number {
     return this.#count;
@@ -34,7 +41,7 @@ export class SlotList {
   }
 
   get heldBytes(): number {
-    return this.#slots.byteLength;
+    return this.#slots.byteLength + (this.#tally?.byteLength ?? 0);
   }
 
   add(slot: number, keyOf: SlotKey): void {
@@ -45,11 +52,37 @@ export class SlotList {
       (this.#count === 0 || keyOf(this.#slots[this.#count - 1] as number) < keyOf(slot));
     this.#slots[this.#count++] = slot;
     if (isNext) this.#sorted++;
+    else if (this.#tally !== undefined) this.#tally = tallied(this.#tally, keyOf(slot));
+    else if (this.unsortedCount === talliedMin) {
+      this.#tally = new Uint32Array(32);
+      for (const one of this.#slots.subarray(this.#sorted, this.#count))
+        this.#tally = tallied(this.#tally, keyOf(one));
+    }
+  }
+
+  /** How many slots are in these shards. It sorts nothing. */
+  countIn(shards: ReadonlySet<number>, keyOf: SlotKey): number {
+    const slots = this.#slots;
+    const end = this.#sorted;
+    let count = 0;
+    // From shard to shard of those in the list: for most pairs that is a single one.
+    for (let from = 0; from < end; ) {
+      const shard = shardOfKey(keyOf(slots[from] as number));
+      const isLast = shardOfKey(keyOf(slots[end - 1] as number)) === shard;
+      const to = isLast ? end : this.#firstAtOrAfter((shard + 1) * slotsMax, keyOf, from, end);
+      if (shards.has(shard)) count += to - from;
+      from = to;
+    }
+    if (this.#tally !== undefined) for (const shard of shards) count += this.#tally[shard] ?? 0;
+    else
+      for (let i = end; i < this.#count; i++) if (shards.has(shardOfKey(keyOf(slots[i] as number)))) count++;
+    return count;
   }
 
   /** The keys of some slots have changed. */
   forgetOrder(): void {
     this.#sorted = 0;
+    this.#tally = undefined;
   }
 
   /** All slots, in no order. */
@@ -58,8 +91,15 @@ export class SlotList {
   }
 
   /** Tries the last slot first: those of new series are most likely to have recent samples. */
-  some(accepts: (slot: number) => boolean): boolean {
-    for (let i = this.#count - 1; i >= 0; i--) if (accepts(this.#slots[i] as number)) return true;
+  some(shards: ReadonlySet<number>, keyOf: SlotKey, accepts: (slot: number) => boolean): boolean {
+    const last = this.#count - 1;
+    if (last < 0) return false;
+    // A target's own pairs, such as its `pod`, are in one shard, which may not be among these.
+    if (this.#sorted === this.#count) {
+      const shard = shardOfKey(keyOf(this.#slots[last] as number));
+      if (!shards.has(shard) && shardOfKey(keyOf(this.#slots[0] as number)) === shard) return false;
+    }
+    for (let i = last; i >= 0; i--) if (accepts(this.#slots[i] as number)) return true;
     return false;
   }
 
@@ -113,6 +153,7 @@ export class SlotList {
       end = at;
     }
     this.#sorted = this.#count;
+    this.#tally = undefined;
   }
 
   #firstAtOrAfter(key: number, keyOf: SlotKey, from = 0, to = this.#count): number {
@@ -125,6 +166,15 @@ export class SlotList {
     }
     return low;
   }
+}
+
+/** Counts the key's shard. Returns `tally`, or a larger copy of it. */
+function tallied(tally: Uint32Array, key: number): Uint32Array {
+  const shard = shardOfKey(key);
+  let counts = tally;
+  while (shard >= counts.length) counts = grownUints(counts);
+  counts[shard] = (counts[shard] as number) + 1;
+  return counts;
 }
 
 /**
@@ -187,27 +237,16 @@ export class Postings {
     return this.#lists[pair]?.unsortedCount ?? 0;
   }
 
-  /** Whether any series with the pair, of any shard, is accepted; it may be one that was taken out. */
-  some(pair: number, accepts: (slot: number) => boolean): boolean {
-    return this.#lists[pair]?.some(accepts) ?? accepts(this.#only[pair] as number);
+  /** Whether any series with the pair is accepted; it may be one that was taken out. `accepts` must refuse those of other shards. */
+  some(pair: number, shards: ReadonlySet<number>, accepts: (slot: number) => boolean): boolean {
+    return this.#lists[pair]?.some(shards, this.#keyOf, accepts) ?? accepts(this.#only[pair] as number);
   }
 
   /** How many series of these shards carry the pair. */
   count(pair: number, shards: ReadonlySet<number>): number {
     const list = this.#lists[pair];
-    const shardOf = (slot: number): number => Math.floor(this.#keyOf(slot) / slotsMax);
-    if (list === undefined) return shards.has(shardOf(this.#only[pair] as number)) ? 1 : 0;
-    const { slots, to: end } = list.range(0, Number.POSITIVE_INFINITY, this.#keyOf);
-    let count = 0;
-    // From shard to shard of those that have the pair: for most pairs that is a single one.
-    for (let from = 0; from < end; ) {
-      const shard = shardOf(slots[from] as number);
-      const isLast = shardOf(slots[end - 1] as number) === shard;
-      const to = isLast ? end : this.range(pair, shard).to;
-      if (shards.has(shard)) count += to - from;
-      from = to;
-    }
-    return count;
+    if (list !== undefined) return list.countIn(shards, this.#keyOf);
+    return shards.has(shardOfKey(this.#keyOf(this.#only[pair] as number))) ? 1 : 0;
   }
 
   /** Takes series of one shard out of a pair's list, if it has one; returns how many entries it looked at. */
