@@ -18,6 +18,7 @@ const entries = {
   main: 'src/cli/main.ts',
   worker_main: 'src/node/worker/worker_main.ts',
   password_thread: 'src/server/web/password_thread.ts',
+  takeover_thread: 'src/services/takeover/thread/takeover_thread.ts',
 };
 
 async function bundle(name) {

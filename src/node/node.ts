@@ -34,6 +34,7 @@ import { metricUseCall, UseCounts } from '../services/usage/index.ts';
 import { MoveBudget } from '../storage/replication/index.ts';
 import { registerAlertmanagerClusterMetrics } from './alertmanager_cluster_metrics.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
+import { takeoverAccess } from './backends/takeover_access.ts';
 import { ConfigAgreement } from './config/config_agreement.ts';
 import { diskFiles } from './config/config_files.ts';
 import { ConfigReloader } from './config/config_reloader.ts';
@@ -83,6 +84,7 @@ export class TorchringNode {
   readonly #notifications: Notifications;
   readonly #web: WebSettings;
   readonly #access: NodeAccess;
+  readonly #api: NodeApi;
   readonly #http: HttpServer;
   readonly #dashboards: DashboardCatalog;
   readonly #certificates: CertificateWatch;
@@ -136,7 +138,7 @@ export class TorchringNode {
     const inSync = new InSyncProbe(clock);
     this.#useCounts = new UseCounts(flags.storagePath, this.#context);
     this.#dashboards = new DashboardCatalog(flags.webDashboardsPath, log);
-    const api: NodeApi = {
+    this.#api = {
       ...this.#context,
       useCounts: this.#useCounts,
       dashboards: this.#dashboards,
@@ -147,14 +149,15 @@ export class TorchringNode {
       isReady: () => this.isReady,
       pendingSync: async () => {
         if (this.#operator?.isLoaded === false) return 'the Prometheus Operator objects';
-        return this.#cluster === undefined ? 'the cluster' : inSync.pending(this.#cluster);
+        if (this.#services === undefined) return 'the cluster';
+        return this.#services.takeover?.pendingSync() ?? inSync.pending(this.#services.cluster);
       },
       reload: () => this.reload(),
       reloadCluster: async () => started({ services: () => this.#agreement }).reloadAll(),
       quit: () => this.#onQuit(),
     };
     this.#access = wireAccess(this.#context, this.#web, { cluster: () => this.#cluster, config });
-    this.#http = new HttpServer(api, this.#web, this.#access);
+    this.#http = new HttpServer(this.#api, this.#web, this.#access);
     this.#certificates = watchCertificates(this.#context, this.#web, config);
   }
 
@@ -204,10 +207,11 @@ export class TorchringNode {
     for (const feature of featuresWithoutEffect(flags.enableFeatures)) {
       log.warn({ feature }, 'This feature flag has no effect');
     }
-    if (hasPrometheusData(flags.storagePath)) {
+    const takeover = await takeoverAccess(this.#api);
+    if (takeover === undefined && hasPrometheusData(flags.storagePath)) {
       log.warn(
         { path: flags.storagePath },
-        'The data directory contains Prometheus data, which is neither read nor changed',
+        'The data directory contains Prometheus data, which is left unchanged; --take-over imports it',
       );
     }
     const threadsStarted = this.#startThreads(early);
@@ -231,17 +235,20 @@ export class TorchringNode {
     this.#cluster = cluster;
     this.#power.set();
     this.#touching = repeat(clock, touchMs, () => this.#power.touch(clock.nowMs()));
-    this.#services = startServices({
-      ...this.#context,
-      cluster,
-      externalUrl: this.#http.externalUrl,
-      web: this.#web,
-      files: new DiskFileTree(settings.dataPath),
-      use: systemUse,
-      machine: systemMachine(settings.dataPath, cgroupCores(), this.#context.memory),
-      onSynced: () => this.#power.clear(),
-      moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
-    });
+    this.#services = startServices(
+      {
+        ...this.#context,
+        cluster,
+        externalUrl: this.#http.externalUrl,
+        web: this.#web,
+        files: new DiskFileTree(settings.dataPath),
+        use: systemUse,
+        machine: systemMachine(settings.dataPath, cgroupCores(), this.#context.memory),
+        onSynced: () => this.#power.clear(),
+        moves: new MoveBudget({ bytesPerSecond: flags.clusterMaxMoveRate, clock, registry }),
+      },
+      takeover,
+    );
     this.#stores.watch(this.#services);
     const { applier, calls, capacity, discovery } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);

@@ -59,6 +59,7 @@ const parts = {
   bulk: 'test/e2e/transfer/backup.test.ts',
   server: 'test/e2e/access/access.test.ts',
   tools: 'test/compatibility/peers/exporters/blackbox.test.ts',
+  services: 'test/compatibility/peers/takeover/takeover.test.ts',
   ui: 'test/e2e/ui/links.test.ts',
 };
 

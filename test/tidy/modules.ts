@@ -116,7 +116,9 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/services/external_alertmanagers': ['src/actors'],
   'src/services/capacity': ['src/actors', 'src/server/api'],
   'src/services/status': ['src/actors', 'src/server/api'],
+  'src/services/takeover': ['src/bulk/migrate', 'src/services/gaps', 'src/alerts/state', 'src/server/api'],
   'src/node': [
+    'src/services/takeover',
     'src/services/external_alertmanagers',
     'src/services/kubernetes',
     'src/services/pushgateway',
@@ -166,6 +168,7 @@ export const pureFolders: readonly string[] = [
   'src/cluster/raft',
   'src/cluster/control',
   'src/storage/replication/machine',
+  'src/services/takeover/machine',
   'src/server/dashboards',
 ];
 
@@ -205,6 +208,7 @@ export const injectedTimeFolders: readonly string[] = [
   'src/services/kubernetes',
   'src/services/limits',
   'src/services/gaps',
+  'src/services/takeover',
   'src/services/health',
   'src/services/usage',
   'src/services/external_alertmanagers',

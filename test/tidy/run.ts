@@ -17,7 +17,12 @@ import { readSources } from './source.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 /** Started by name, not by import: the command's entry and the worker threads' entries. */
-const entries = ['src/cli/main.ts', 'src/server/web/password_thread.ts', 'src/node/worker/worker_main.ts'];
+const entries = [
+  'src/cli/main.ts',
+  'src/server/web/password_thread.ts',
+  'src/services/takeover/thread/takeover_thread.ts',
+  'src/node/worker/worker_main.ts',
+];
 
 const files = readSources(root, ['src', 'proto', 'test', 'bench']);
 const product = files.filter((file) => file.path.startsWith('src/'));

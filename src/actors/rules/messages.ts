@@ -30,6 +30,8 @@ export interface RuleOptions extends Omit<RuleGroupOptions, 'outgoing'> {
   readonly queryConcurrencyMax: number;
   readonly hasQueryLog: boolean;
   readonly hasOutOfOrderWindow: boolean;
+  /** No group runs, because the cluster has yet to take over from Prometheus. */
+  readonly isWaiting?: boolean;
 }
 
 export interface PlacedGroup extends IdentifiedGroup {

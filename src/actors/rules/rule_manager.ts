@@ -99,7 +99,8 @@ export class RuleManager {
 
   #assignmentOf(worker: number): ReturnType<AssignmentSender['current']> {
     if (this.#settings === undefined) return undefined;
-    const own = [...this.#heldKeys].filter((key) => this.#workerOf(key) === worker);
+    const held = this.#settings.options.isWaiting === true ? [] : [...this.#heldKeys];
+    const own = held.filter((key) => this.#workerOf(key) === worker);
     const keys = new Map(own.map((key) => [key, this.#placement.shardOf(key)]));
     return { settings: this.#settings, keys, authority: this.#authority, resends: this.#resends };
   }

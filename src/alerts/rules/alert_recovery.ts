@@ -9,6 +9,7 @@ import { RuleSuspendedError } from './errors.ts';
 import type { GroupSetup, RuleGroupDeps } from './group_deps.ts';
 import { restoreForState } from './restore.ts';
 import { resumeRule } from './resume.ts';
+import { hasCopiedAlerts, renewCopiedAlerts } from './taken_over.ts';
 
 /** Evaluations before the `for` state is restored: scrapes and recording rules must have caught up. */
 const evaluationsBeforeRestore = 2;
@@ -72,12 +73,14 @@ export class AlertRecovery {
     };
     try {
       const resumption = { ...options.restore, ...schedule, ...times, readSeries, clock, signal };
-      this.#events.onResumed(rule, await resumeRule(rule, resumption));
+      if (hasCopiedAlerts(rule, options.takenOver, slotMs, schedule.intervalMs)) rule.restored = true;
+      else this.#events.onResumed(rule, await resumeRule(rule, resumption));
     } catch (error) {
       signal.throwIfAborted();
       // The rule continues with its saved alerts. If data is missing, its own query finds that out and holds it.
       log.warn({ rule: rule.name, err: error }, 'restoring alert state failed');
     }
+    renewCopiedAlerts(rule, options.takenOver, slotMs);
   }
 
   /** Call after each evaluation of the group. Restores the `for` state when that is due. */

@@ -13,6 +13,7 @@ import type { Rule } from './rule.ts';
 import type { GroupSchedule } from './schedule.ts';
 import { type SharedGroupState, unsharedState } from './shared_state.ts';
 import type { StepInputs } from './step_inputs.ts';
+import type { TakenOver } from './taken_over.ts';
 import type { AlertSink, Appender, BatchQueryFunc, GroupQueryFunc, SeriesReader } from './types.ts';
 
 export interface RuleGroupOptions {
@@ -22,6 +23,8 @@ export interface RuleGroupOptions {
   readonly resendDelayMs: number;
   readonly outgoing: OutgoingOptions;
   readonly restore: RestoreOptions;
+  /** Set on a node with `--take-over`, once the cluster has taken over. */
+  readonly takenOver?: TakenOver | undefined;
 }
 
 export const defaultResendDelayMs = 60_000;

@@ -1,6 +1,7 @@
 export { type AlertsViewKind, type AlertsViewQuery, viewOf } from './alert_views.ts';
+export { type CopiedRule, copiedAlertUpdates } from './copied_alerts.ts';
 export { DeliveryFailures } from './delivery_failures.ts';
-export { EntryQueue } from './entry_queue.ts';
+export { EntryQueue, inBatches } from './entry_queue.ts';
 export { NotificationHistory } from './history.ts';
 export { LeaderHandoff } from './leader_handoff.ts';
 export { entryFor, restoreLog } from './notification_records.ts';

@@ -78,6 +78,16 @@ function fromSaved({ holder: _, ...saved }: SavedAlert): Alert {
   return { ...saved, ...unsent, labels: Labels.fromSortedFlat(saved.labels), value: Number(saved.value) };
 }
 
+export const savedAlertOf = (entry: KeyedEntry): Alert => fromSaved(readJson(entry));
+
+/** `holder` is the consumer that the entry is charged to when the space is full. */
+export const alertEntry = (
+  key: string,
+  alert: Alert,
+  holder: string | undefined,
+  nowMs: number,
+): EntryUpdate => putJson('rule', key, { ...toSaved(alert), holder }, nowMs + entryLifetimeMs);
+
 export class ReplicatedRuleState implements SharedGroupState {
   readonly #deps: RuleStateDeps;
   readonly #shard: () => number;
@@ -159,7 +169,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   #read(prefix: string, stored: ReadonlyMap<string, readonly KeyedEntry[]>): Alert[] {
     const signatures = new Map<string, string>();
     const alerts = (stored.get(prefix) ?? []).map((entry) => {
-      const alert = fromSaved(readJson(entry));
+      const alert = savedAlertOf(entry);
       signatures.set(alert.labels.key(), signatureOf(alert, entry.expiresAtMs - entryLifetimeMs));
       return alert;
     });
@@ -238,9 +248,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     for (const alert of alerts) {
       const key = alert.labels.key();
       if (saved.get(key) === wanted.get(key)) continue;
-      updates.push(
-        putJson('rule', prefix + digest(key), { ...toSaved(alert), holder }, nowMs + entryLifetimeMs),
-      );
+      updates.push(alertEntry(prefix + digest(key), alert, holder, nowMs));
       saved.set(key, unknownSignature);
     }
     for (const key of saved.keys()) {

@@ -427,9 +427,23 @@ export const problemKinds = {
     title: 'Two notification paths',
     remedy: 'Remove either alerting.alertmanagers from prometheus.yml, or --alertmanager.config.file.',
   },
+  takeover_running: {
+    title: 'Taking over from Prometheus',
+    remedy: 'Keep Prometheus running until this ends. It evaluates the rules and sends the alerts meanwhile.',
+  },
+  takeover_blocked: {
+    title: 'Takeover blocked',
+    remedy:
+      'Keep Prometheus running, and mend the cause. To go ahead anyway, run "torchring cluster take-over".',
+  },
+  takeover_incomplete: {
+    title: 'Import from Prometheus incomplete',
+    remedy:
+      'Mend the cause, or start Prometheus again; the import resumes by itself. To give up missing history, accept its gap with "torchring cluster gaps".',
+  },
   shadow_mode: {
     title: 'Shadow mode',
-    remedy: 'To take over from Prometheus, restart every node without --shadow.',
+    remedy: 'To start sending, restart every node without --shadow.',
   },
   shadow_mismatch: {
     title: 'Shadow mode on some nodes only',

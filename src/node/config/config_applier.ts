@@ -25,6 +25,7 @@ import { readRights, ruleOwners } from '../../server/access/index.ts';
 import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { PolicyAgreement } from '../../services/limits/index.ts';
+import type { Takeover } from '../../services/takeover/index.ts';
 import type { QueryLog } from '../../services/usage/index.ts';
 import type { Owners } from '../../storage/documents/index.ts';
 import type { BucketState, DeletionList } from '../../storage/shards/index.ts';
@@ -108,6 +109,7 @@ export class ConfigApplier {
   readonly #retries = new Set<Timer>();
   #unsubscribe: (() => void) | undefined;
   #hasSentTable = false;
+  #takeover: Pick<Takeover, 'isWaiting' | 'active'> = { isWaiting: false, active: undefined };
 
   constructor(parts: Parts, flags: Flags) {
     this.#parts = parts;
@@ -135,8 +137,21 @@ export class ConfigApplier {
     return done;
   }
 
+  /** Call before the first configuration, and whenever the takeover starts or stops the rules and the senders. */
+  followTakeover({ isWaiting, active }: Pick<Takeover, 'isWaiting' | 'active'>): void {
+    this.#applying = this.#applying.then(async () => {
+      this.#takeover = { isWaiting, active };
+      if (this.#config === undefined) return;
+      // The rules must not wait for a worker that is restarting, or for a file that has become unreadable.
+      this.#configureRules(this.#config);
+      for (const worker of this.#parts.workers.running) this.#taken.delete(worker);
+      this.#bringInLine();
+      await this.#configureTracing(this.#config);
+    });
+  }
+
   async #apply(config: LoadedConfig): Promise<void> {
-    const { workers, discovery, ruleCatalog, teamRouting, queryLog } = this.#parts;
+    const { workers, discovery, teamRouting, queryLog } = this.#parts;
     const opened = await queryLog.open(config.prometheus.global.queryLogFile);
     const outcomes = await Promise.allSettled(
       workers.running.map((worker) => this.#configure(worker, config)),
@@ -147,22 +162,14 @@ export class ConfigApplier {
       await opened?.close();
       throw failure.reason;
     }
-    await this.#parts.tracing
-      .configure(this.#outgoing(config.prometheus).tracing)
-      .catch((error: unknown) =>
-        this.#parts.log.error({ err: errorText(error) }, 'Failed to configure the trace exporter'),
-      );
+    await this.#configureTracing(config);
     this.#config = config;
     queryLog.use(opened);
     this.#parts.targets.configure(config.prometheus.scrapeConfigs);
     discovery.configure(config.prometheus.scrapeConfigs);
     this.#parts.endpoints.configure(config.prometheus.alerting.alertmanagers);
     this.#parts.owners.configure(ruleOwners(config.access), config.policy.tenants?.label);
-    ruleCatalog.configure({
-      groups: config.ruleGroups,
-      options: this.#ruleOptions(config.prometheus),
-      readableBy: readRights(config.access),
-    });
+    this.#configureRules(config);
     teamRouting.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config);
@@ -171,9 +178,26 @@ export class ConfigApplier {
     this.#bringInLine();
   }
 
-  /** With `--shadow`, the senders of samples and traces are not started at all. */
+  async #configureTracing(config: LoadedConfig): Promise<void> {
+    await this.#parts.tracing
+      .configure(this.#outgoing(config.prometheus).tracing)
+      .catch((error: unknown) =>
+        this.#parts.log.error({ err: errorText(error) }, 'Failed to configure the trace exporter'),
+      );
+  }
+
+  #configureRules(config: LoadedConfig): void {
+    this.#parts.ruleCatalog.configure({
+      groups: config.ruleGroups,
+      options: this.#ruleOptions(config.prometheus),
+      readableBy: readRights(config.access),
+    });
+  }
+
+  /** With `--shadow`, and before a takeover, the senders of samples and traces are not started at all. */
   #outgoing(config: PrometheusConfig): PrometheusConfig {
-    return this.#flags.isShadow ? { ...config, remoteWrite: [], tracing: undefined } : config;
+    const isSilent = this.#flags.isShadow || this.#takeover.isWaiting;
+    return isSilent ? { ...config, remoteWrite: [], tracing: undefined } : config;
   }
 
   #setPlacement({ prometheus: { scrapeConfigs, storage }, policy }: LoadedConfig): void {
@@ -251,7 +275,10 @@ export class ConfigApplier {
   }
 
   #ruleOptions({ global, alerting, storage }: PrometheusConfig): RuleOptions {
+    const { isWaiting, active } = this.#takeover;
     return {
+      ...(isWaiting && { isWaiting }),
+      ...(active && { takenOver: { atMs: active.sinceMs, lacksInputs: active.cause !== 'complete' } }),
       defaultIntervalMs: global.evaluationIntervalMs,
       defaultQueryOffsetMs: global.ruleQueryOffsetMs,
       resendDelayMs: this.#flags.rulesResendDelayMs,

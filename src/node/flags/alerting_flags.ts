@@ -8,6 +8,8 @@ const minuteMs = 60_000;
 
 export interface AlertingFlags {
   readonly isShadow: boolean;
+  readonly takeOverUrls: readonly string[];
+  readonly takeOverConfigFile: string;
   readonly teamsEnable: boolean;
   readonly teamsAllowedHosts: readonly string[];
   readonly teamsContinue: boolean;
@@ -34,6 +36,16 @@ function parseHosts(text: string): string[] {
   return entries;
 }
 
+/** The URL is shown in the status and compared between nodes, so it must have no secret. */
+function parseServerUrl(text: string): string[] {
+  const url = URL.parse(text);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.search !== '' || url.hash !== '')
+    throw new Error('must be the URL of a Prometheus, such as http://prometheus:9090');
+  if (url.username !== '' || url.password !== '')
+    throw new Error('must have no credentials; put them into the file of --take-over.config.file');
+  return [url.href.replace(/\/+$/, '')];
+}
+
 export const alertingFlags: FlagsOf<AlertingFlags> = {
   isShadow: {
     name: 'shadow',
@@ -41,6 +53,24 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
     help: 'Scrape, store and evaluate, but send no notifications, alerts, remote write or traces.',
     initial: false,
     parse: parseSwitch,
+  },
+  takeOverUrls: {
+    name: 'take-over',
+    group: 'Rules and alerting',
+    help: 'Prometheus to replace. Rules and sending start once its history and alerts are imported. Repeat it for shards.',
+    value: 'URL',
+    initial: [],
+    parse: parseServerUrl,
+    repeatable: true,
+  },
+  takeOverConfigFile: {
+    name: 'take-over.config.file',
+    group: 'Rules and alerting',
+    help: 'Credentials and TLS settings for the servers of --take-over.',
+    value: 'path',
+    initial: '',
+    parse: (text) => text,
+    isFile: true,
   },
   teamsEnable: {
     name: 'alertmanager.teams.enable',

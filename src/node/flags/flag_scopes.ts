@@ -66,6 +66,8 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   scrapeAdjustTimestamps: 'cluster',
   scrapeTimestampToleranceMs: 'cluster',
   isShadow: 'checked',
+  takeOverUrls: 'cluster',
+  takeOverConfigFile: 'node',
   teamsEnable: 'cluster',
   teamsAllowedHosts: 'cluster',
   teamsContinue: 'cluster',

@@ -109,6 +109,10 @@ function withMode(
   }
   if (effective.isAgent && flags.bucketUrl !== '')
     throw new FlagError('--storage.bucket.url cannot be used with --agent');
+  if (effective.isAgent && flags.takeOverUrls.length > 0)
+    throw new FlagError(
+      '--take-over cannot be used with --agent, which keeps no history and evaluates no rules',
+    );
   return effective;
 }
 

@@ -118,6 +118,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
     return sendData(reply, { nodes });
   });
   registerGapRoutes(app, node);
+  registerTakeoverRoute(app, node);
   for (const action of clusterActions) {
     app.route({
       ...needs.admin(action),
@@ -131,6 +132,15 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
       },
     });
   }
+}
+
+function registerTakeoverRoute(app: FastifyInstance, node: NodeApi): void {
+  app.post('/cluster/take-over', needs.admin('take_over'), async (_request, reply) => {
+    const { takeover } = started(node);
+    if (takeover === undefined) throw new ApiError('bad_data', 'this node runs without --take-over');
+    await committed(takeover.force());
+    return sendData(reply, takeover.view());
+  });
 }
 
 function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {

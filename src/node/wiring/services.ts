@@ -10,6 +10,7 @@ import { NodeLink } from '../../lib/runtime/index.ts';
 import type { Capacity } from '../../services/capacity/index.ts';
 import type { StoredDashboards } from '../../services/dashboards/index.ts';
 import type { ClusterStatus } from '../../services/status/index.ts';
+import type { Takeover } from '../../services/takeover/index.ts';
 import { PresentTable } from '../../storage/shards/index.ts';
 import { ConfigApplier } from '../config/config_applier.ts';
 import { createCalls } from '../peers/call_transport.ts';
@@ -36,6 +37,7 @@ import { wireSlos } from './slos.ts';
 import { exchangeSplits, followSplits } from './splits.ts';
 import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
+import { type TakeoverAccess, wireTakeover } from './takeover.ts';
 
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
@@ -46,6 +48,8 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly storedDashboards: StoredDashboards;
   readonly capacity: Capacity;
   readonly status: ClusterStatus;
+  /** Undefined without `--take-over`. */
+  readonly takeover: Takeover | undefined;
   readonly pushgateway: ReturnType<typeof wirePushgateway>;
   /** Nothing is scraped or evaluated until this has applied a configuration. */
   readonly applier: ConfigApplier;
@@ -53,7 +57,10 @@ export interface NodeServices extends DiscoveryServices, AlertingServices, Stora
   readonly stop: () => Promise<void>;
 }
 
-export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onStop'>): NodeServices {
+export function startServices(
+  node: Omit<ClusterContext, 'link' | 'calls' | 'onStop'>,
+  access?: TakeoverAccess,
+): NodeServices {
   const { cluster, system, externalUrl, clock } = node;
   const stopSteps: (() => void | Promise<void>)[] = [];
   const link = new NodeLink(system, actorTransport(cluster), cluster.nodeId);
@@ -96,7 +103,9 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
   const pushgateway = wirePushgateway(context, () => applier.config?.prometheus, discovery.targets);
   wireShadow(context, alerting.unsent, () => applier.config?.prometheus);
   wireSlos(context, alerting.ruleCatalog, () => applier.config?.prometheus.storage);
-  const status = wireStatus(context, alerting);
+  const capacity = wireCapacity(context, alerting.rules, applier);
+  const takeover = access && wireTakeover(context, access, { applier, capacity, gaps: storage.gaps });
+  const status = wireStatus(context, alerting, takeover);
 
   const stop = async (): Promise<void> => {
     for (const step of stopSteps) await step();
@@ -108,7 +117,8 @@ export function startServices(node: Omit<ClusterContext, 'link' | 'calls' | 'onS
     applier,
     pushgateway,
     status,
-    capacity: wireCapacity(context, alerting.rules, applier),
+    capacity,
+    takeover,
     recovery,
     storedDashboards: wireDashboards(context, alerting.owners, alerting.inventory),
     stop,

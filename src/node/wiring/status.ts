@@ -7,12 +7,14 @@ import {
   registerStatusMetrics,
   watchFullDisks,
 } from '../../services/status/index.ts';
+import type { Takeover } from '../../services/takeover/index.ts';
 import type { AlertingServices } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 
 export function wireStatus(
   context: ClusterContext,
   { alerts, rules, sendAlerts }: AlertingServices,
+  takeover: Takeover | undefined,
 ): ClusterStatus {
   const { cluster, calls, workers, flags, clock, registry } = context;
   const message = 'A shard worker is restarting, so its shards are unavailable on this node';
@@ -31,11 +33,14 @@ export function wireStatus(
     cluster,
     calls,
     notifier: () => alerts.notifier,
+    takeover: () => takeover?.view(),
     layout: workers.layout,
     clock,
   });
   registerStatusMetrics(registry, () => status.ownVerdict());
-  const watch = watchFullDisks({ ...context, status, outgoing: () => rules.outgoing(), send: sendAlerts });
+  const outgoing = (): ReturnType<typeof rules.outgoing> =>
+    takeover?.isWaiting ? undefined : rules.outgoing();
+  const watch = watchFullDisks({ ...context, status, outgoing, send: sendAlerts });
   context.onStop(() => watch.cancel());
   return status;
 }

@@ -7,6 +7,7 @@ import type { Problem } from '../../lib/base/index.ts';
 import type { BucketAction, BucketOutcome, SeriesScope } from '../../lib/model/index.ts';
 import type { Permit } from './access.ts';
 import type { RemoteBackend } from './remote_backend.ts';
+import type { TakeoverView } from './takeover_view.ts';
 
 /** The JSON text of a result, made by a worker. `warnings` name the data that it lacks. */
 export interface Reply {
@@ -265,6 +266,8 @@ export interface Verdict {
 
 export interface ClusterOverview extends ClusterLayout {
   readonly verdict: Verdict;
+  /** Only from a node with `--take-over`. */
+  readonly takeover?: TakeoverView | undefined;
 }
 
 export interface PrometheusBackend {

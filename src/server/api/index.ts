@@ -78,3 +78,4 @@ export { limitRequests } from './request_pool.ts';
 export { clientSignal, sendData, sendResponse, sendText } from './respond.ts';
 export { httpServerOptions } from './server_options.ts';
 export type { NodeSplitView, SplitView } from './split_view.ts';
+export type { TakeoverSourceView, TakeoverView } from './takeover_view.ts';

@@ -204,7 +204,8 @@ export class GapKeeper {
         const message = `${what}; samples ${time} may be missing${where}${gap.cause === 'node_gone' ? back : ''}`;
         return [{ code: 'data_lost', severity: 'error', message }];
       }
-      if (clock.nowMs() > gap.toMs + shownMs) return [];
+      // The takeover reports its own gaps.
+      if (gap.cause === 'not_imported' || clock.nowMs() > gap.toMs + shownMs) return [];
       return [{ code: 'gap_recorded', severity: 'warning', message: `${what} from ${gapTime(gap)}` }];
     });
   }

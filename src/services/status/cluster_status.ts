@@ -21,6 +21,7 @@ interface Deps {
   readonly cluster: KnownCluster & ClusterParts<'raft' | 'recovery'>;
   readonly calls: Pick<Calls, 'node' | 'all'>;
   readonly notifier: () => string | undefined;
+  readonly takeover?: () => ClusterOverview['takeover'];
   readonly layout: StoreLayout;
   readonly clock: Clock;
 }
@@ -50,7 +51,8 @@ export class ClusterStatus {
       const prometheusBytes = files.results.find(({ node }) => node === member.id)?.bytes;
       return prometheusBytes ? { ...member, prometheusBytes } : member;
     });
-    return { ...view, members, movements: withProgress(state.movements, moves.results) };
+    const movements = withProgress(state.movements, moves.results);
+    return { ...view, members, movements, takeover: this.#deps.takeover?.() };
   }
 
   /** With this node's problems only. If every scrape asked every node, the cost would be quadratic. */

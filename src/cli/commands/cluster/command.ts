@@ -13,6 +13,7 @@ import { registerPlannedWork } from './planned_commands.ts';
 import { registerRecover } from './recover_command.ts';
 import { registerReload } from './reload_command.ts';
 import { registerSplit } from './split_command.ts';
+import { registerTakeOver } from './take_over_command.ts';
 import { runVerify } from './verify.ts';
 
 const clusterViews = {
@@ -47,6 +48,7 @@ export function register(program: Command, cli: Cli): void {
   registerGaps(cluster, cli);
   registerSplit(cluster, cli);
   registerReload(cluster, cli);
+  registerTakeOver(cluster, cli);
   registerRecover(cluster, cli);
   registerBucket(cluster, cli);
   registerDrill(cluster, cli);

@@ -36,12 +36,19 @@ export function statusText(view: ClusterOverview, nowMs: number): string {
     ...verdict.problems.flatMap(problemLines),
     '',
     summary,
+    ...takeoverLines(view),
     '',
     membersText(view, nowMs),
     '',
     ...prometheusFileLines(members),
     movementsText(view),
   ].join('\n');
+}
+
+/** While the takeover is a problem, that has the same text. */
+function takeoverLines({ takeover, verdict }: ClusterOverview): string[] {
+  const isShown = verdict.problems.some(({ code }) => code.startsWith('takeover_'));
+  return takeover === undefined || isShown ? [] : [`${takeover.summary}.`];
 }
 
 function prometheusFileLines(members: readonly ClusterMemberView[]): string[] {

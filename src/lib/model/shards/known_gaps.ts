@@ -13,6 +13,7 @@ export type GapCause =
   | 'deleted_late'
   | 'power_lost'
   | 'not_scraped'
+  | 'not_imported'
   | 'rule_steps'
   | 'rule_inputs'
   | 'total_restarted';
@@ -118,6 +119,7 @@ export function describeGap({ cause, nodes = [] }: Pick<KnownGap, 'cause' | 'nod
     deleted_late: 'a deletion reached a node late, and may have removed samples that were written after it',
     power_lost: 'the last writes before a power failure may be missing',
     not_scraped: 'targets were not scraped',
+    not_imported: "Prometheus' history is not imported",
     rule_steps: 'rule results are missing',
     rule_inputs: 'rule results were computed from incomplete inputs',
     total_restarted: 'totals of OTLP deltas may have started again',

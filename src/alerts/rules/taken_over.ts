@@ -1,0 +1,38 @@
+/** How a rule continues the alerts that were copied from a Prometheus, when the cluster takes over from it. */
+import type { AlertingRule } from './alerting_rule.ts';
+import { holdMaxMs } from './hold.ts';
+
+/** A group makes its first evaluation within this time and two intervals. */
+const startMsMax = 60_000;
+
+export interface TakenOver {
+  readonly atMs: number;
+  /** The cluster went ahead although history, jobs or pushed samples were missing. */
+  readonly lacksInputs: boolean;
+}
+
+/**
+ * Whether the rule's saved alerts are the copy. They are current then, however old their last ALERTS_FOR_STATE is,
+ * so the time since that sample is no outage.
+ */
+export const hasCopiedAlerts = (
+  rule: AlertingRule,
+  takenOver: TakenOver | undefined,
+  slotMs: number,
+  intervalMs: number,
+): boolean =>
+  takenOver !== undefined && rule.alertCount > 0 && slotMs - takenOver.atMs <= startMsMax + 2 * intervalMs;
+
+/** For five minutes, the alerts that fired on Prometheus are sent whether or not the rule finds them. */
+export function renewCopiedAlerts(
+  rule: AlertingRule,
+  takenOver: TakenOver | undefined,
+  slotMs: number,
+): void {
+  if (takenOver?.lacksInputs !== true || slotMs >= takenOver.atMs + holdMaxMs) return;
+  for (const alert of rule.alerts) {
+    if (alert.state !== 'firing' || alert.activeAtMs > takenOver.atMs) continue;
+    alert.awaitedUntilMs = takenOver.atMs + holdMaxMs;
+    alert.isRestored = false;
+  }
+}

@@ -1,0 +1,39 @@
+/** What a takeover needs from its node. */
+import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
+import type { ClusterParts } from '../../cluster/index.ts';
+import type { Clock, Logger } from '../../lib/base/index.ts';
+import type { CapacityView } from '../../server/api/index.ts';
+import type { GapKeeper } from '../gaps/index.ts';
+import type { ImportThread } from './import_thread.ts';
+import type { StateStore } from './state_store.ts';
+
+/** The configuration in force on this node. */
+export interface OwnConfig {
+  readonly groups: readonly RuleGroupConfig[];
+  readonly intervalDefaultMs: number;
+  readonly queryOffsetDefaultMs: number;
+  /** Each is 0 without a limit. */
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
+
+export interface OwnTarget {
+  readonly scrapePool: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly health: string;
+}
+
+export interface ImportDeps {
+  readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'problems' | 'raft' | 'shards'>;
+  readonly store: StateStore;
+  readonly isShadow: boolean;
+  readonly newThread: () => Pick<ImportThread, 'run' | 'stop'>;
+  /** Undefined until the node is configured. */
+  readonly config: () => OwnConfig | undefined;
+  /** Of all nodes. Rejects if one does not respond. */
+  readonly targets: () => Promise<readonly OwnTarget[]>;
+  readonly capacity: () => Promise<Pick<CapacityView, 'nodes'>>;
+  readonly gaps: Pick<GapKeeper, 'change' | 'list'>;
+  readonly clock: Clock;
+  readonly log: Logger;
+}

@@ -1,0 +1,183 @@
+/**
+ * The work of the one node that imports from the servers. Three loops run side by side, so that a long read delays
+ * neither of the others: one imports the history, one follows the new samples, and one copies the alerts.
+ */
+import { inBatches } from '../../alerts/state/index.ts';
+import { errorText, repeat, type Timer } from '../../lib/base/index.ts';
+import { type KnownGap, withGap } from '../../lib/model/index.ts';
+import type { ImportDeps, OwnConfig } from './deps.ts';
+import { Follower } from './follower.ts';
+import { HistoryImport } from './history_import.ts';
+import { hasHistory, isEmpty, type TakeoverState } from './machine/state.ts';
+import { missingGroups, TargetComparison } from './obstacles.ts';
+
+const tickMs = 500;
+const retryMs = 5_000;
+/** New samples and alerts are read three times in an evaluation interval, within these limits. */
+const pauseMs = { min: 500, max: 5_000 };
+/** A loop pauses for at least this many times as long as its last turn took, so Prometheus is mostly left alone. */
+const pauseFactor = 3;
+/** The longest wait for the first scrape of every target. Prometheus' samples stand in for those of slower ones. */
+const firstScrapesMsMax = 120_000;
+/** Until then, a job without targets is more likely waiting for its discovery than missing. */
+const discoveryMs = 30_000;
+
+type Turn = (state: TakeoverState, config: OwnConfig, urls: readonly string[]) => Promise<void>;
+
+export class Importer {
+  readonly #deps: ImportDeps;
+  /** The servers that respond as Prometheus. */
+  readonly #responding: () => readonly string[];
+  readonly #thread: ReturnType<ImportDeps['newThread']>;
+  readonly #history: HistoryImport;
+  readonly #followers = new Map<string, Follower>();
+  readonly #targets = new TargetComparison();
+  readonly #timers: readonly Timer[];
+  readonly #startedMs: number;
+  readonly #errors = new Map<string, string>();
+  #obstacles: readonly string[] = [];
+  /** The copies of the alerts are committed in the order in which they were read. */
+  #copying: Promise<unknown> = Promise.resolve();
+  #isStopped = false;
+
+  constructor(deps: ImportDeps, responding: () => readonly string[]) {
+    this.#deps = deps;
+    this.#responding = responding;
+    this.#thread = deps.newThread();
+    this.#history = new HistoryImport(deps);
+    this.#startedMs = deps.clock.monotonicMs();
+    const paced = (tookMs: number): number => {
+      const shareMs = (deps.config()?.intervalDefaultMs ?? 0) / 3;
+      return Math.max(pauseMs.min, Math.min(pauseMs.max, shareMs), pauseFactor * tookMs);
+    };
+    const afterHistory = (): number => {
+      const { error, obstacles } = this.#history.report;
+      return error === undefined && obstacles.length === 0 ? tickMs : retryMs;
+    };
+    this.#timers = [
+      this.#loop('import the history', afterHistory, (...turn) => this.#history.run(...turn)),
+      this.#loop('import new samples', paced, (...turn) => this.#follow(...turn)),
+      this.#loop('copy the alerts', paced, (_, config, urls) => this.#copyAlerts(config, urls)),
+      this.#loop(
+        'record the progress',
+        () => 2 * tickMs,
+        (state) => this.#publish(state),
+      ),
+    ];
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    for (const timer of this.#timers) timer.cancel();
+    this.#history.stop();
+    this.#thread.stop();
+  }
+
+  #loop(what: string, pauseAfter: (tookMs: number) => number, turn: Turn): Timer {
+    const { clock, store, config, log } = this.#deps;
+    let nextMs = 0;
+    const run = async (): Promise<void> => {
+      const [state, own, startMs] = [store.state, config(), clock.monotonicMs()];
+      try {
+        if (state !== undefined && own !== undefined) await turn(state, own, this.#responding());
+        this.#errors.delete(what);
+        nextMs = pauseAfter(clock.monotonicMs() - startMs);
+      } catch (error) {
+        if (!this.#errors.has(what) && !this.#isStopped)
+          log.warn({ err: errorText(error) }, `Failed to ${what}; retrying`);
+        this.#errors.set(what, `Failed to ${what}: ${errorText(error)}`);
+        // The time was spent on retries or a timeout, and says nothing about the load.
+        nextMs = pauseAfter(tickMs);
+      }
+    };
+    return repeat(clock, () => nextMs, run);
+  }
+
+  #followerOf(url: string): Follower {
+    const follower = this.#followers.get(url) ?? new Follower(url, this.#thread, this.#deps);
+    this.#followers.set(url, follower);
+    return follower;
+  }
+
+  async #follow(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<void> {
+    const followers = urls.map((url) => this.#followerOf(url));
+    const isLast = state.active === undefined && (await this.#mayTakeOver(state, config, urls));
+    for (const follower of followers) await (isLast ? follower.readAll(config) : follower.follow(config));
+    if (!isLast) return;
+    await this.#copyAlerts(config, urls);
+    const { store, clock } = this.#deps;
+    await store.apply({ type: 'caughtUp', beganMs: state.beganMs, nowMs: Math.floor(clock.nowMs()) });
+  }
+
+  /** Also notes the obstacles. While the history is imported, it makes do with the last survey of each server. */
+  async #mayTakeOver(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<boolean> {
+    const isDue = hasHistory(state) && state.sources.every((one) => isEmpty(one) || urls.includes(one.url));
+    const followers = urls.map((url) => this.#followerOf(url));
+    if (isDue) for (const follower of followers) await follower.takeSurvey();
+    const surveys = followers.flatMap(({ survey }) => survey ?? []);
+    const own = surveys.length === 0 ? [] : await this.#deps.targets();
+    const elapsedMs = this.#deps.clock.monotonicMs() - this.#startedMs;
+    const groups = missingGroups(
+      surveys.flatMap((survey) => survey.groups),
+      config,
+    );
+    const targets = this.#targets.obstacles(
+      surveys.flatMap((survey) => survey.targets),
+      own,
+    );
+    this.#obstacles = [...groups, ...(isDue || elapsedMs > discoveryMs ? targets : [])];
+    const isScraping = elapsedMs > firstScrapesMsMax || own.every(({ health }) => health !== 'unknown');
+    return isDue && isScraping && this.#obstacles.length === 0;
+  }
+
+  #copyAlerts({ groups, intervalDefaultMs }: OwnConfig, urls: readonly string[]): Promise<void> {
+    const { cluster, store } = this.#deps;
+    const isWanted = (): boolean => store.state?.active === undefined && !this.#isStopped;
+    const copy = async (): Promise<void> => {
+      // The alerts of a server that is silent must stay.
+      const isWhole = store.state?.sources.every(
+        ({ url, seenMs }) => seenMs === undefined || urls.includes(url),
+      );
+      if (!isWanted() || urls.length === 0 || !isWhole) return;
+      const entries = [...cluster.raft.keyed('rule').entries()];
+      const all = await this.#thread.run('alerts', { urls, groups, intervalDefaultMs, entries });
+      for (const updates of inBatches(all))
+        if (isWanted()) await cluster.raft.propose({ kind: 'updateEntries', updates });
+    };
+    const copied = this.#copying.then(copy);
+    this.#copying = copied.catch(() => undefined);
+    return copied;
+  }
+
+  async #publish(state: TakeoverState): Promise<void> {
+    const { store, gaps } = this.#deps;
+    const { beganMs, active } = state;
+    // The takeover is over, and holds no memory any more.
+    if (active !== undefined && this.#responding().length === 0) this.#thread.stop();
+    const missing = missingHistory(state);
+    const text = JSON.stringify(missing);
+    if (text !== state.recordedGaps) {
+      await gaps.change((all) =>
+        missing.reduce(
+          withGap,
+          all.filter(({ cause }) => cause !== 'not_imported'),
+        ),
+      );
+      await store.apply({ type: 'gapsRecorded', beganMs, gaps: text });
+    }
+    const { report } = this.#history;
+    const obstacles = [...report.obstacles, ...(active === undefined ? this.#obstacles : [])];
+    const [error] =
+      report.error === undefined ? this.#errors.values() : [`Failed to import the history: ${report.error}`];
+    await store.apply({ type: 'reported', beganMs, report: { ...report, obstacles, error } });
+  }
+}
+
+/** Later samples that are missing come from a Prometheus that ran beside the cluster, which has its own. */
+function missingHistory({ sources, beganMs }: TakeoverState): KnownGap[] {
+  return sources.flatMap((source) => {
+    const { minMs = 0, maxMs = -1 } = isEmpty(source) ? {} : (source.missing ?? {});
+    const toMs = Math.min(maxMs, beganMs);
+    return minMs <= toMs ? { cause: 'not_imported', fromMs: minMs, toMs } : [];
+  });
+}

@@ -1,0 +1,37 @@
+/** What one node concludes from its own requests to the servers: the events that it proposes, and whether its rules run. */
+import { next, silenceMaxMs, type TakeoverEvent, type TakeoverState } from './state.ts';
+
+/** The outcome of a node's requests to one server. */
+export interface Observation {
+  readonly url: string;
+  /** Absent until the first request has ended. */
+  readonly last?: 'prometheus' | 'torchring' | 'failed';
+  readonly error?: string;
+  /** The last response from Prometheus, or else when the node began to ask. */
+  readonly heardMs: number;
+}
+
+export interface NodeView {
+  readonly observations: readonly Observation[];
+  readonly nowMs: number;
+  /** The start of the oldest running node, while this node is new. */
+  readonly upSinceMs: number | undefined;
+  readonly hasQuorum: boolean;
+}
+
+export function eventsOf({ observations, nowMs, upSinceMs }: NodeView): TakeoverEvent[] {
+  return observations.flatMap(({ url, last, heardMs }): TakeoverEvent[] => {
+    if (last === 'prometheus') return [{ type: 'seen', url, nowMs: heardMs, upSinceMs }];
+    const replaced: TakeoverEvent[] = last === 'torchring' ? [{ type: 'replaced', url }] : [];
+    return nowMs - heardMs >= silenceMaxMs ? [...replaced, { type: 'silent', url, nowMs }] : replaced;
+  });
+}
+
+/**
+ * Undefined while the node must not evaluate rules or send. It stops as soon as it sees a reason to, without waiting
+ * for the commit. Without a quorum it also starts by itself when Prometheus is dead, or nobody would page.
+ */
+export function activeOn(state: TakeoverState | undefined, view: NodeView): TakeoverState['active'] {
+  const expected = eventsOf(view).reduce(next, state)?.active;
+  return view.hasQuorum && expected !== state?.active ? undefined : expected;
+}

@@ -1,0 +1,246 @@
+/**
+ * The state of a takeover, which is one entry in Raft. Any node applies an event to the entry that it has read, and
+ * commits the result only if the entry has not changed since. Repeating an event changes nothing.
+ * docs/design/takeover.md has the rules and their reasons.
+ */
+import { assert } from '../../../lib/base/index.ts';
+
+/** After this time without a response, a Prometheus counts as dead. */
+export const silenceMaxMs = 60_000;
+/** How often a response is recorded, so that every node knows that some node reaches the server. */
+export const heartbeatMs = 10_000;
+/** Each import starts this long before the end of the previous one, for the samples that were still on their way. */
+export const overlapMs = 300_000;
+/** A longer time since the last import is imported as history: newest first, and with progress. */
+const followMaxMs = 3_600_000;
+/** Keeps the entry small. The series of further jobs are compared with the stored ones only until the takeover. */
+const jobsMax = 2_000;
+
+/** Both ends are included. */
+export interface Range {
+  readonly minMs: number;
+  readonly maxMs: number;
+}
+
+/** One run of a node's process. A task that it holds is free again once that process has ended. */
+export interface Holder {
+  readonly node: string;
+  readonly startedAtMs: number;
+}
+
+/** A server that `--take-over` names. */
+export interface Source {
+  readonly url: string;
+  /** When it last responded as Prometheus. Absent if it never has. */
+  readonly seenMs?: number | undefined;
+  /** Its last response came from Torchring. */
+  readonly isTorchring?: boolean | undefined;
+  /** The history that is still to be imported. */
+  readonly missing?: Range | undefined;
+  /** All series are imported from the end of the history to this time. */
+  readonly followedMs: number;
+}
+
+export type Cause = 'complete' | 'source_lost' | 'forced';
+
+/** What the importing node tells the status of the others. */
+export interface Report {
+  /** The reasons why the cluster must not take over, such as a job that only Prometheus has. */
+  readonly obstacles: readonly string[];
+  readonly error?: string | undefined;
+  readonly percent?: number | undefined;
+  readonly secondsLeft?: number | undefined;
+}
+
+export interface TakeoverState {
+  /** When this attempt began. Going back to Prometheus and forward again begins another. */
+  readonly beganMs: number;
+  readonly sources: readonly Source[];
+  /** Set once the cluster evaluates rules and sends. */
+  readonly active?: { readonly sinceMs: number; readonly cause: Cause } | undefined;
+  /** Imports from the servers. */
+  readonly importer?: Holder | undefined;
+  /** Imports from the directory that it has inherited. Two at a time would double the samples of a pair. */
+  readonly reader?: Holder | undefined;
+  /** By node, when Prometheus last wrote to the directory that the node has imported in this attempt. */
+  readonly directories: Readonly<Record<string, number>>;
+  /** The `job` labels of the series that Prometheus scrapes. */
+  readonly scrapedJobs: readonly string[];
+  readonly report: Report;
+  /** The missing history as it was last written to the list of gaps, so that a gap that an operator has accepted stays away. */
+  readonly recordedGaps?: string | undefined;
+}
+
+/** These name their attempt by `beganMs`, and have no effect on another. */
+export type ImportEvent =
+  | { readonly type: 'imported'; readonly url: string; readonly range: Range; readonly oldestMs: number }
+  | {
+      readonly type: 'followed';
+      readonly url: string;
+      readonly range: Range;
+      readonly scrapedJobs: readonly string[];
+    }
+  | { readonly type: 'reported'; readonly report: Report }
+  | { readonly type: 'gapsRecorded'; readonly gaps: string }
+  | { readonly type: 'caughtUp'; readonly nowMs: number }
+  | { readonly type: 'directoryRead'; readonly node: string; readonly modifiedMs: number };
+
+export type TakeoverEvent =
+  /** The node becomes the importer in place of `from`, and its flags name the sources. */
+  | {
+      readonly type: 'claimed';
+      readonly holder: Holder;
+      readonly from: Holder | undefined;
+      readonly urls: readonly string[];
+      readonly nowMs: number;
+    }
+  | { readonly type: 'readerChanged'; readonly holder: Holder | undefined; readonly from: Holder | undefined }
+  /** `upSinceMs` is the start of the oldest running node. Only a node that has just started gives it. */
+  | {
+      readonly type: 'seen';
+      readonly url: string;
+      readonly nowMs: number;
+      readonly upSinceMs?: number | undefined;
+    }
+  | { readonly type: 'replaced'; readonly url: string }
+  /** The node has had no response from the server for `silenceMaxMs`. */
+  | { readonly type: 'silent'; readonly url: string; readonly nowMs: number }
+  | { readonly type: 'forced'; readonly nowMs: number }
+  | (ImportEvent & { readonly beganMs: number });
+
+export const isSameHolder = (a: Holder | undefined, b: Holder | undefined): boolean =>
+  a?.node === b?.node && a?.startedAtMs === b?.startedAtMs;
+
+/** A server that has only ever been Torchring has nothing to give. */
+export const isEmpty = ({ seenMs, isTorchring }: Source): boolean =>
+  seenMs === undefined && isTorchring === true;
+
+export const hasHistory = ({ sources }: TakeoverState): boolean =>
+  sources.every((source) => source.missing === undefined || isEmpty(source));
+
+/** Returns the same object if the event changes nothing. */
+export function next(state: TakeoverState | undefined, event: TakeoverEvent): TakeoverState | undefined {
+  const after = event.type === 'claimed' ? claimed(state, event) : state && changed(state, event);
+  if (JSON.stringify(after) === JSON.stringify(state)) return state;
+  assert(
+    state?.active === undefined || after?.active === state.active || after?.beganMs !== state.beganMs,
+    'takeover invariant violated: only a new attempt stops the rules again',
+  );
+  return after;
+}
+
+function claimed(
+  state: TakeoverState | undefined,
+  { holder, from, urls, nowMs }: Extract<TakeoverEvent, { type: 'claimed' }>,
+): TakeoverState | undefined {
+  if (!isSameHolder(state?.importer, from)) return state;
+  const sources = urls.map(
+    (url) =>
+      state?.sources.find((source) => source.url === url) ?? {
+        url,
+        missing: { minMs: 0, maxMs: nowMs },
+        followedMs: nowMs,
+      },
+  );
+  const initial = { beganMs: nowMs, directories: {}, scrapedJobs: [], report: { obstacles: [] } };
+  return { ...(state ?? initial), sources, importer: holder };
+}
+
+function changed(state: TakeoverState, event: Exclude<TakeoverEvent, { type: 'claimed' }>): TakeoverState {
+  switch (event.type) {
+    case 'readerChanged':
+      return isSameHolder(state.reader, event.from) ? { ...state, reader: event.holder } : state;
+    case 'seen':
+      return seen(state, event);
+    case 'replaced':
+      return withSource(state, event.url, (source) => ({ ...source, isTorchring: true }));
+    case 'silent': {
+      const seenMs = state.sources.find(({ url }) => url === event.url)?.seenMs;
+      const isLost = seenMs !== undefined && event.nowMs - seenMs >= silenceMaxMs;
+      return isLost ? activated(state, 'source_lost', event.nowMs) : state;
+    }
+    case 'forced':
+      return activated(state, 'forced', event.nowMs);
+    default:
+      return event.beganMs === state.beganMs ? progressed(state, event) : state;
+  }
+}
+
+function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
+  switch (event.type) {
+    case 'imported':
+      return withSource(state, event.url, (source) => imported(source, event.range, event.oldestMs));
+    case 'followed': {
+      const { minMs, maxMs } = event.range;
+      const scrapedJobs = [...new Set([...state.scrapedJobs, ...event.scrapedJobs])].slice(0, jobsMax);
+      return withSource({ ...state, scrapedJobs }, event.url, (source) =>
+        minMs <= source.followedMs && maxMs > source.followedMs ? { ...source, followedMs: maxMs } : source,
+      );
+    }
+    case 'reported':
+      return { ...state, report: event.report };
+    case 'gapsRecorded':
+      return { ...state, recordedGaps: event.gaps };
+    case 'caughtUp':
+      return hasHistory(state) ? activated(state, 'complete', event.nowMs) : state;
+    case 'directoryRead': {
+      const directories = { ...state.directories, [event.node]: event.modifiedMs };
+      // Nothing tells whose directory it was, so the history of several servers needs as many directories.
+      const isWhole = Object.keys(directories).length >= state.sources.length;
+      const sources = state.sources.map((source) => (isWhole ? { ...source, missing: undefined } : source));
+      return { ...state, directories, sources, reader: undefined };
+    }
+  }
+}
+
+const withSource = (
+  state: TakeoverState,
+  url: string,
+  change: (source: Source) => Source,
+): TakeoverState => ({
+  ...state,
+  sources: state.sources.map((source) => (source.url === url ? change(source) : source)),
+});
+
+const activated = (state: TakeoverState, cause: Cause, sinceMs: number): TakeoverState =>
+  state.active === undefined ? { ...state, active: { sinceMs, cause } } : state;
+
+/** `range` is stored now, and the server has nothing before `oldestMs`. */
+function imported(source: Source, range: Range, oldestMs: number): Source {
+  const { missing } = source;
+  if (missing === undefined || range.maxMs < missing.maxMs) return source;
+  const left = { minMs: Math.max(missing.minMs, oldestMs), maxMs: Math.min(missing.maxMs, range.minMs - 1) };
+  return { ...source, missing: left.minMs <= left.maxMs ? left : undefined };
+}
+
+function seen(
+  state: TakeoverState,
+  { url, nowMs, upSinceMs }: Extract<TakeoverEvent, { type: 'seen' }>,
+): TakeoverState {
+  const source = state.sources.find((one) => one.url === url);
+  if (source === undefined) return state;
+  const lastMs = source.seenMs ?? state.beganMs;
+  // Prometheus has run while the cluster has not: the cluster lacks that time, and its alerts are out of date.
+  const hasGoneBack =
+    state.active !== undefined &&
+    upSinceMs !== undefined &&
+    upSinceMs > lastMs &&
+    nowMs - lastMs > silenceMaxMs;
+  const isNews = source.seenMs === undefined || source.isTorchring === true || nowMs - lastMs >= heartbeatMs;
+  if (!isNews) return state;
+  const after = withSource(state, url, (one) => ({
+    ...(nowMs - one.followedMs > followMaxMs ? withUnfollowed(one, nowMs) : one),
+    seenMs: Math.max(nowMs, one.seenMs ?? 0),
+    isTorchring: undefined,
+  }));
+  if (!hasGoneBack) return after;
+  const sources = after.sources.map((one) => withUnfollowed(one, nowMs));
+  return { ...after, sources, beganMs: nowMs, active: undefined, directories: {}, report: { obstacles: [] } };
+}
+
+/** Adds the time since the last import to the missing history. */
+function withUnfollowed(source: Source, nowMs: number): Source {
+  const minMs = Math.min(source.missing?.minMs ?? Number.POSITIVE_INFINITY, source.followedMs - overlapMs);
+  const maxMs = Math.max(nowMs, source.followedMs);
+  return { ...source, missing: { minMs, maxMs }, followedMs: maxMs };
+}

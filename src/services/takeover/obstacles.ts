@@ -1,0 +1,89 @@
+/** Finds the reasons why taking over would lose history, miss pages or cause false ones. */
+import type { CapacityView } from '../../server/api/index.ts';
+import type { OwnConfig, OwnTarget } from './deps.ts';
+import type { Range } from './machine/state.ts';
+import type { SourceGroup, SourceSize, SourceTarget } from './thread/server_state.ts';
+
+const namedMax = 5;
+/** The import leaves the rest of each disk to scrapes and compaction. */
+const diskShareMax = 0.9;
+
+function listed(names: Iterable<string>): string {
+  const all = [...new Set(names)].sort();
+  const others = all.length > namedMax ? ` and ${all.length - namedMax} more` : '';
+  return all.slice(0, namedMax).join(', ') + others;
+}
+
+const sentence = (start: string, names: readonly string[]): string[] =>
+  names.length === 0 ? [] : [`${start}: ${listed(names)}`];
+
+export function missingGroups(
+  theirs: readonly SourceGroup[],
+  { groups }: Pick<OwnConfig, 'groups'>,
+): string[] {
+  const own = new Set(groups.map(({ name }) => name));
+  const missing = theirs.map(({ name }) => name).filter((name) => !own.has(name));
+  return sentence('Prometheus has rule groups that the cluster lacks', missing);
+}
+
+const nameOf = (scrapePool: string, instance = ''): string => `${instance} (${scrapePool})`;
+
+export class TargetComparison {
+  /** Targets that have once been up here or down there. Without this, some flaky target would always be in the way. */
+  readonly #cleared = new Set<string>();
+
+  /** The jobs and targets that work on Prometheus only. */
+  obstacles(theirs: readonly SourceTarget[], own: readonly OwnTarget[]): string[] {
+    const pools = new Set(own.map(({ scrapePool }) => scrapePool));
+    const failing = new Set<string>();
+    for (const { scrapePool, labels, health } of own) {
+      const name = nameOf(scrapePool, labels['instance']);
+      if (health === 'up') this.#cleared.add(name);
+      if (health === 'down') failing.add(name);
+    }
+    const [jobs, targets]: [string[], string[]] = [[], []];
+    for (const { scrapePool, instance, health } of theirs) {
+      const name = nameOf(scrapePool, instance);
+      if (!pools.has(scrapePool)) jobs.push(scrapePool);
+      else if (health === 'down') this.#cleared.add(name);
+      else if (failing.has(name) && !this.#cleared.has(name)) targets.push(name);
+    }
+    return [
+      ...sentence('Prometheus scrapes jobs that have no target here', jobs),
+      ...sentence('Prometheus scrapes targets that are down here', targets),
+    ];
+  }
+}
+
+/** How many bytes of history the nodes can still store, each byte on all of its replicas. */
+export function roomBytes(
+  { nodes }: Pick<CapacityView, 'nodes'>,
+  shards: number,
+  retentionBytes = 0,
+): number {
+  const rooms = nodes.flatMap(({ now }) => {
+    if (now === null || now.replicas === 0) return [];
+    const limitBytes = Math.min(
+      diskShareMax * now.diskLimitBytes,
+      retentionBytes || Number.POSITIVE_INFINITY,
+    );
+    return (limitBytes - now.diskBytes) / (now.replicas / shards);
+  });
+  return Math.max(0, Math.min(...rooms));
+}
+
+/** The part of a server's blocks that lies within `missing` and the retention, if its samples are spread evenly over time. */
+export function neededBytes(
+  { bytes, oldestMs }: SourceSize,
+  missing: Range,
+  retentionMs: number,
+  nowMs: number,
+): number {
+  const fromMs = Math.max(oldestMs, missing.minMs, retentionMs > 0 ? nowMs - retentionMs : 0);
+  return fromMs < missing.maxMs ? (bytes * (missing.maxMs - fromMs)) / (nowMs - oldestMs) : 0;
+}
+
+const gigabytes = (bytes: number): string => `${Number((bytes / 1e9).toPrecision(3))} GB`;
+
+export const lackOfRoom = (needed: number, room: number): string =>
+  `The history needs about ${gigabytes(needed)}, but the nodes' disks and --storage.tsdb.retention.size leave room for ${gigabytes(room)}`;

@@ -1,0 +1,63 @@
+/** The messages between the control thread and an import thread. */
+import type { RuleGroupConfig } from '../../../alerts/rules/index.ts';
+import type { ServerSettings } from '../../../bulk/migrate/index.ts';
+import type { EntryUpdate, KeyedEntry } from '../../../cluster/index.ts';
+import type { Range } from '../machine/state.ts';
+import type { SeamSettings } from './seam_filter.ts';
+import type { SourceSize, Survey } from './server_state.ts';
+
+export interface ThreadSettings {
+  readonly server: ServerSettings;
+  readonly version: string;
+  readonly temporaryDirectory: string;
+}
+
+export interface CopyRequest {
+  readonly from: { readonly url: string } | { readonly directory: string };
+  readonly range: Range;
+  /** Default: all series. */
+  readonly selectors?: readonly string[] | undefined;
+  readonly seam: SeamSettings;
+}
+
+export interface CopyProgress {
+  /** The samples from this time to the end of the range are stored. */
+  readonly completeFromMs: number;
+  readonly oldestMs: number;
+  readonly share: number;
+}
+
+export interface CopyResult {
+  readonly sharedJobs: readonly string[];
+  readonly unsharedMetrics: readonly string[];
+  /** The files that could not be read. */
+  readonly damage: readonly string[];
+}
+
+export interface AlertsRequest {
+  readonly urls: readonly string[];
+  readonly groups: readonly RuleGroupConfig[];
+  readonly intervalDefaultMs: number;
+  /** The saved alerts. */
+  readonly entries: readonly KeyedEntry[];
+}
+
+/** What a thread does on request. */
+export interface Tasks {
+  copy(request: CopyRequest, onProgress: (progress: CopyProgress) => void): Promise<CopyResult>;
+  survey(url: string): Promise<Survey>;
+  size(url: string): Promise<SourceSize>;
+  /** Returns the updates that make the saved alerts those of the servers. */
+  alerts(request: AlertsRequest): Promise<EntryUpdate[]>;
+}
+
+export type ToThread =
+  | { readonly type: 'task'; readonly id: number; readonly name: keyof Tasks; readonly request: unknown }
+  | { readonly type: 'transferred'; readonly id: number; readonly status: number; readonly body: Uint8Array };
+
+export type FromThread =
+  | { readonly type: 'done'; readonly id: number; readonly result: unknown }
+  | { readonly type: 'failed'; readonly id: number; readonly error: string }
+  | { readonly type: 'progress'; readonly id: number; readonly progress: CopyProgress }
+  /** A request of the bulk transfer protocol. */
+  | { readonly type: 'transfer'; readonly id: number; readonly body: Uint8Array };

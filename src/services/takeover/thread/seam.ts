@@ -1,0 +1,111 @@
+/**
+ * Chooses the samples of one series of Prometheus that the cluster imports. While both scrape a target or evaluate a rule,
+ * each has its own timestamps, and storing both would double the result of `count_over_time` or `sum_over_time`.
+ */
+import { isStaleAt, lowerBound, type SeriesColumns } from '../../../lib/model/index.ts';
+import type { Range } from '../machine/state.ts';
+
+/** Stored samples that are further than this from the imported range are not read. */
+export const neighbourMsMax = 300_000;
+/** A sample that is closer than this share of the interval to a stored one doubles it. So no gap exceeds 1.75 intervals. */
+const nearShare = 0.75;
+/** For this many intervals after the cluster's newest sample, its next one may still be on its way. */
+const awaitedIntervals = 3;
+const intervalDefaultMs = 60_000;
+
+/** The timestamps at which a rule group stores its results. */
+export interface RuleSchedule {
+  readonly intervalMs: number;
+  readonly phaseMs: number;
+}
+
+export interface SeamRules {
+  /** The range that was requested from Prometheus. */
+  readonly range: Range;
+  readonly nowMs: number;
+  /** Prometheus scrapes or evaluates the series itself. */
+  readonly isProduced: boolean;
+  /** Senders may write to the cluster from this time on. Each of their samples goes to one system, so it doubles none. */
+  readonly pushedFromMs: number;
+  /** The schedules of the rules that store this metric, and the time from which only the cluster's results count. */
+  readonly schedules: readonly RuleSchedule[];
+  readonly ownRulesFromMs: number;
+}
+
+export interface Choice {
+  /** The positions of the samples to import. */
+  readonly picks: number[];
+  /** Some samples were left out because they would double the cluster's own. */
+  readonly hasDoubles: boolean;
+}
+
+const has = (times: ArrayLike<number>, timeMs: number): boolean =>
+  times[lowerBound(times as Float64Array, 0, times.length, timeMs)] === timeMs;
+
+/** The lower quartile of the distances, which neither a missed scrape nor a staleness marker changes. */
+function intervalOf(times: Float64Array): number | undefined {
+  const distances = times.subarray(1).map((timeMs, i) => timeMs - (times[i] as number));
+  return distances.sort()[distances.length >> 2];
+}
+
+/** `stored` has the cluster's timestamps of the series, in the range and up to `neighbourMsMax` around it. */
+export function choose(series: SeriesColumns, stored: Float64Array, rules: SeamRules): Choice {
+  const { timestamps } = series;
+  const own = stored.filter((timeMs) => !has(timestamps, timeMs));
+  const isDouble = isShared(own, rules) ? doubleTest(timestamps, own, rules) : () => false;
+  const isLate = lateResultTest(series, rules);
+  const picks: number[] = [];
+  let hasDoubles = false;
+  for (const [i, timeMs] of timestamps.entries()) {
+    if (has(stored, timeMs)) continue;
+    if (isDouble(timeMs)) hasDoubles = true;
+    else if (!isLate(i)) picks.push(i);
+  }
+  return { picks, hasDoubles };
+}
+
+/**
+ * Whether both systems produce the series. A stored sample outside the range may have been imported, and proves
+ * nothing. It counts only beside a range that is too short to be sure of containing one.
+ */
+function isShared(own: Float64Array, { range, isProduced, pushedFromMs }: SeamRules): boolean {
+  const isShort = range.maxMs - range.minMs < neighbourMsMax;
+  const isNear = (timeMs: number): boolean => isShort || (timeMs >= range.minMs && timeMs <= range.maxMs);
+  return own.some((timeMs) => isNear(timeMs) && (isProduced || timeMs < pushedFromMs));
+}
+
+function doubleTest(
+  given: Float64Array,
+  own: Float64Array,
+  { range, nowMs, isProduced, pushedFromMs }: SeamRules,
+): (timeMs: number) => boolean {
+  const intervalMs = Math.min(neighbourMsMax, intervalOf(given) ?? intervalOf(own) ?? intervalDefaultMs);
+  const rivals = isProduced ? own : own.filter((timeMs) => timeMs < pushedFromMs);
+  const newestMs = rivals.at(-1) as number;
+  const isAwaited = newestMs >= range.minMs && nowMs - newestMs < awaitedIntervals * intervalMs;
+  return (timeMs) => {
+    const at = lowerBound(rivals, 0, rivals.length, timeMs);
+    if (at === rivals.length && isAwaited) return true;
+    const distanceMs = Math.min(timeMs - (rivals[at - 1] ?? -Infinity), (rivals[at] ?? Infinity) - timeMs);
+    return distanceMs < nearShare * intervalMs;
+  };
+}
+
+/**
+ * Tests for the results that Prometheus computes after the cluster has begun to. Their timestamps tell them from pushed
+ * samples of the same metric. The first staleness marker still counts, since it may end a series that only Prometheus wrote.
+ */
+function lateResultTest(
+  series: SeriesColumns,
+  { schedules, ownRulesFromMs }: SeamRules,
+): (at: number) => boolean {
+  let hasEnded = false;
+  return (at) => {
+    const timeMs = series.timestamps[at] as number;
+    if (timeMs < ownRulesFromMs) return false;
+    if (!schedules.some(({ intervalMs, phaseMs }) => (timeMs - phaseMs) % intervalMs === 0)) return false;
+    if (hasEnded || timeMs > ownRulesFromMs + neighbourMsMax || !isStaleAt(series, at)) return true;
+    hasEnded = true;
+    return false;
+  };
+}

@@ -1,0 +1,121 @@
+/** Reads a Prometheus' targets, rules and size from its HTTP API. */
+import type { CopiedRule } from '../../../alerts/state/index.ts';
+import type { SourceServer } from '../../../bulk/migrate/index.ts';
+import { parseFloatText } from '../../../lib/model/index.ts';
+
+type Server = Pick<SourceServer, 'data' | 'text'>;
+type Texts = Readonly<Record<string, string>>;
+
+export interface SourceTarget {
+  readonly scrapePool: string;
+  readonly job: string;
+  readonly instance: string;
+  readonly health: string;
+}
+
+export interface SourceGroup {
+  readonly file: string;
+  readonly name: string;
+  readonly intervalMs: number;
+}
+
+export interface Survey {
+  readonly targets: readonly SourceTarget[];
+  readonly groups: readonly SourceGroup[];
+}
+
+export interface SourceSize {
+  readonly bytes: number;
+  readonly oldestMs: number;
+}
+
+interface ListedAlert {
+  readonly labels: Texts;
+  readonly annotations?: Texts | null;
+  readonly state: string;
+  readonly activeAt: string;
+  readonly keepFiringSince?: string;
+  readonly value: string;
+}
+
+interface ListedGroup {
+  readonly file: string;
+  readonly name: string;
+  /** In seconds. */
+  readonly interval: number;
+  readonly rules: readonly {
+    readonly type: string;
+    readonly name: string;
+    readonly health: string;
+    readonly labels?: Texts | null;
+    readonly alerts?: readonly ListedAlert[] | null;
+  }[];
+}
+
+async function groupsOf(
+  server: Server,
+  parameters: Texts,
+  signal: AbortSignal,
+): Promise<readonly ListedGroup[]> {
+  const { groups } = (await server.data('/api/v1/rules', parameters, signal)) as {
+    groups?: ListedGroup[] | null;
+  };
+  return groups ?? [];
+}
+
+export async function surveyOf(server: Server, signal: AbortSignal): Promise<Survey> {
+  const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal)) as {
+    activeTargets: readonly { scrapePool: string; health: string; labels: Texts }[];
+  };
+  const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
+  return {
+    targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
+      scrapePool,
+      job,
+      instance,
+      health,
+    })),
+    groups: groups.map(({ file, name, interval }) => ({
+      file,
+      name,
+      intervalMs: Math.round(interval * 1000),
+    })),
+  };
+}
+
+export async function alertingRulesOf(server: Server, signal: AbortSignal): Promise<CopiedRule[]> {
+  const groups = await groupsOf(server, { type: 'alert' }, signal);
+  const hasAlerts = groups.some(({ rules }) => rules.some(({ alerts }) => alerts?.length));
+  // Read after the alerts, so that they are never newer than the start that they are compared with.
+  const info = hasAlerts ? await server.data('/api/v1/status/runtimeinfo', {}, signal) : {};
+  const serverStartedMs = Date.parse((info as { startTime?: string }).startTime ?? '');
+  return groups.flatMap(({ file, name: group, rules }) =>
+    rules
+      .filter(({ type }) => type === 'alerting')
+      .map(({ name, labels, health, alerts }) => ({
+        file,
+        group,
+        name,
+        labels: labels ?? {},
+        serverStartedMs,
+        isEvaluated: health !== 'unknown',
+        alerts: (alerts ?? []).map((alert) => ({
+          labels: alert.labels,
+          annotations: alert.annotations ?? {},
+          isFiring: alert.state === 'firing',
+          value: parseFloatText(alert.value) ?? Number.NaN,
+          activeAtMs: Date.parse(alert.activeAt),
+          keepFiringSinceMs:
+            alert.keepFiringSince === undefined ? undefined : Date.parse(alert.keepFiringSince),
+        })),
+      })),
+  );
+}
+
+/** The size of the compressed samples, without the WAL. A metric that the server lacks counts as 0. */
+export async function sizeOf(server: Server, signal: AbortSignal): Promise<SourceSize> {
+  const lines = (await server.text('/metrics', signal)).split('\n');
+  const value = (name: string): number =>
+    Number(lines.find((line) => line.startsWith(`prometheus_tsdb_${name} `))?.split(' ')[1] ?? 0);
+  return { bytes: value('storage_blocks_bytes'), oldestMs: value('lowest_timestamp') };
+}

@@ -1,0 +1,80 @@
+/** A thread that reads from Prometheus and writes to the cluster. It is ended from outside, which also cancels its tasks. */
+import { constants, setPriority } from 'node:os';
+import { parentPort, workerData } from 'node:worker_threads';
+import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
+import { copyHistory, SourceServer } from '../../../bulk/migrate/index.ts';
+import { systemClock as clock, errorText } from '../../../lib/base/index.ts';
+import { ClusterApi, type NodeConnection, TransferClient } from '../../../storage/transfer/index.ts';
+import type { FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
+import { SeamFilter } from './seam_filter.ts';
+import { alertingRulesOf, sizeOf, surveyOf } from './server_state.ts';
+
+const apiDeadlineMs = 30_000;
+/** Covers a quick restart of Prometheus, so that the period that is being read is not read again. */
+const retryForMs = 20_000;
+
+const settings: ThreadSettings = workerData;
+const post = (message: FromThread): void => parentPort?.postMessage(message);
+
+const transfers = new Map<number, (response: Awaited<ReturnType<NodeConnection['send']>>) => void>();
+let lastTransfer = 0;
+const connection: NodeConnection = {
+  send: ({ body = new Uint8Array() }) =>
+    new Promise((resolve) => {
+      transfers.set(++lastTransfer, resolve);
+      post({ type: 'transfer', id: lastTransfer, body });
+    }),
+  close: () => Promise.resolve(),
+};
+
+const servers = new Map<string, SourceServer>();
+
+/** Samples are read one request at a time. The API has connections of its own, so that alerts never wait for samples. */
+function serverAt(url: string, use: 'samples' | 'api'): SourceServer {
+  const limits = use === 'samples' ? { requestsMax: 1, retryForMs } : { retryForMs: 0 };
+  const server =
+    servers.get(`${use} ${url}`) ??
+    new SourceServer(url, settings.server, { clock, version: settings.version, ...limits });
+  servers.set(`${use} ${url}`, server);
+  return server;
+}
+
+const tasks: Tasks = {
+  async copy({ from, range, selectors, seam }, onProgress) {
+    const api = new ClusterApi([connection], { clock });
+    const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs());
+    const { damage } = await copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
+      api,
+      range,
+      selectors: selectors ?? [],
+      filter: (series, period) => filter.filter(series, period),
+      temporaryDirectory: settings.temporaryDirectory,
+      signal: new AbortController().signal,
+      onProgress,
+    });
+    return { sharedJobs: [...filter.sharedJobs], unsharedMetrics: [...filter.unsharedMetrics], damage };
+  },
+  survey: (url) => surveyOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
+  size: (url) => sizeOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
+  async alerts({ urls, ...own }) {
+    const signal = AbortSignal.timeout(apiDeadlineMs);
+    const servers = await Promise.all(urls.map((url) => alertingRulesOf(serverAt(url, 'api'), signal)));
+    return copiedAlertUpdates(servers, { ...own, nowMs: clock.nowMs() });
+  },
+};
+
+// On Linux this affects the calling thread alone, so scrapes get the CPU first.
+if (process.platform === 'linux') setPriority(constants.priority.PRIORITY_LOW);
+
+parentPort?.on('message', (message: ToThread) => {
+  const { id } = message;
+  if (message.type === 'transferred') {
+    transfers.get(id)?.(message);
+    transfers.delete(id);
+    return;
+  }
+  tasks[message.name](message.request as never, (progress) => post({ type: 'progress', id, progress })).then(
+    (result) => post({ type: 'done', id, result }),
+    (error: unknown) => post({ type: 'failed', id, error: errorText(error) }),
+  );
+});
