@@ -8,7 +8,14 @@ import { loadedRules, ruleQueries } from './rules.ts';
 import { compareSeries, type SeriesReport } from './series.ts';
 import { both, type Client, type Pair, Server } from './server.ts';
 import { type Setting, timeText } from './setting.ts';
-import { compareStates, lasting, readState, type StateReport, usualIntervals } from './state.ts';
+import {
+  compareStates,
+  lasting,
+  readState,
+  type StateReport,
+  shippedGroups,
+  usualIntervals,
+} from './state.ts';
 import { type FilledDashboard, fillDashboard, type Overrides } from './variables.ts';
 
 export interface CompareOptions {
@@ -97,7 +104,12 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
     exact: isExact,
     tolerance,
     lagMs,
-    notes: [...period.notes, ...inputs.notes, ...notes],
+    notes: [
+      ...period.notes,
+      ...inputs.notes,
+      ...notes,
+      ...(isExact ? [] : shippedNotes(shippedGroups(states))),
+    ],
     targets: state?.targets ?? null,
     rules: state?.rules ?? null,
     alerts: state?.alerts ?? null,
@@ -106,6 +118,11 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
     queries: reports,
   };
 }
+
+const shippedNotes = (groups: readonly string[]): string[] =>
+  groups.length === 0
+    ? []
+    : [`Torchring's own rule groups are only on B, and are not compared: ${groups.join(', ')}`];
 
 function throttled({ clock, progress }: CompareOptions): Setting['progress'] {
   let dueMs = clock.monotonicMs() + progressMs;

@@ -1,10 +1,11 @@
 /** Runs the queries of rules and dashboards on both servers. */
-import { formatDuration, formatFloat } from '../../lib/model/index.ts';
+import { formatDuration, formatFloat, type Labels } from '../../lib/model/index.ts';
 import { traitsOf } from './expressions.ts';
+import { type Counterparts, counterpartsOf, exampleOf } from './label_differences.ts';
 import { columnsOf, type Result, ranked } from './results.ts';
 import { both, type Pair, type Reply, sideNames, timeParameter } from './server.ts';
-import { type Difference, type Period, type Setting, timeText } from './setting.ts';
-import { judge, type Mismatch } from './values.ts';
+import { type Difference, isIgnored, labelsOf, type Period, type Setting, timeText } from './setting.ts';
+import { judge, type Mismatch, type Strictness } from './values.ts';
 
 export interface Query {
   readonly expr: string;
@@ -19,6 +20,8 @@ export interface QueryReport extends Difference {
   readonly expr: string;
   readonly outcome: Outcome;
   readonly ms: Pair<number>;
+  /** Present if the results differ only in labels, for example `label "cluster" is only on A`. */
+  readonly labelDifference?: string;
 }
 
 const examplesMax = 2;
@@ -84,7 +87,7 @@ export class QueryComparer {
   async #judge(
     expr: string,
     replies: Pair<Reply<Result>>,
-  ): Promise<Pick<QueryReport, 'outcome' | 'details'>> {
+  ): Promise<Pick<QueryReport, 'outcome' | 'details' | 'labelDifference'>> {
     const setting = this.#setting;
     const [{ data: first }, { data: second }] = replies;
     const trouble = troubleOf(replies);
@@ -104,11 +107,38 @@ export class QueryComparer {
         outcome: 'history',
         details: [`${lacking} has no samples ${formatDuration(reachMs)} before the start`],
       };
+    return { outcome: 'different', ...this.#describe(first, second, strictness) };
+  }
+
+  /** Series that differ in a label are compared with each other, so that the label is named once. */
+  #describe(
+    first: Result,
+    second: Result,
+    strictness: Strictness,
+  ): Pick<QueryReport, 'details' | 'labelDifference'> {
+    const setting = this.#setting;
+    const labelsIn = ({ result }: Result): Labels[] =>
+      result.map(({ metric }) => labelsOf(metric)).filter((labels) => !isIgnored(setting, labels));
+    const pairs = counterpartsOf([labelsIn(first), labelsIn(second)]);
+    const onA = new Map(pairs.map(({ labels: [a, b] }) => [b.key(), a.toRecord()]));
+    const result = second.result.map((one) => ({
+      ...one,
+      metric: onA.get(labelsOf(one.metric).key()) ?? one.metric,
+    }));
+    const { series, mismatches } = judge(
+      columnsOf(first, setting),
+      columnsOf({ result }, setting),
+      strictness,
+    );
+    const byDifference = Map.groupBy(pairs, ({ difference }) => difference);
+    const details = [...byDifference].flatMap(([difference, all]) => [
+      `In ${all.length} of ${series} series, ${difference}`,
+      `For example: ${exampleOf(all[0] as Counterparts)}`,
+    ]);
+    if (mismatches.length === 0)
+      return { details, labelDifference: [...byDifference.keys()].sort().join('; ') };
     const examples = mismatches.slice(0, examplesMax).map((one) => mismatchText(one, setting));
-    return {
-      outcome: 'different',
-      details: [`${mismatches.length} of ${series} series differ`, ...examples],
-    };
+    return { details: [...details, `${mismatches.length} of ${series} series differ`, ...examples] };
   }
 
   /** The server that began to scrape later than the other, if it did so within `reachMs` before the start. */

@@ -95,13 +95,30 @@ function conclusion(comparison: Comparison): string {
     : 'No differences found.';
 }
 
+const withExpr = ({ subject, expr, details }: QueryReport): Difference => ({
+  subject,
+  details: [expr, ...details],
+});
+
+/** Queries whose results differ only in the same labels are one entry. */
+function differing(queries: readonly QueryReport[]): Difference[] {
+  const groups = Map.groupBy(
+    queries.filter(({ outcome }) => outcome === 'different'),
+    (query) => query.labelDifference ?? query,
+  );
+  return [...groups].map(([key, all]) => {
+    const first = withExpr(all[0] as QueryReport);
+    if (all.length === 1) return first;
+    return {
+      subject: `${number(all.length)} queries differ only in that ${key}; --all lists them`,
+      details: [`The first is ${first.subject}`, ...first.details],
+    };
+  });
+}
+
 /** `isWhole`: nothing is left out or cut short. */
 export function reportText(comparison: Comparison, isWhole: boolean): string {
   const { servers, start, end, stepMs, exact, tolerance, lagMs, notes, queries } = comparison;
-  const withExpr = ({ subject, expr, details }: QueryReport): Difference => ({
-    subject,
-    details: [expr, ...details],
-  });
   const having = (outcome: Outcome): Difference[] =>
     queries.filter((query) => query.outcome === outcome).map(withExpr);
   const slower = queries
@@ -134,7 +151,7 @@ export function reportText(comparison: Comparison, isWhole: boolean): string {
     ...section('Rules that differ', comparison.rules?.differences ?? [], isWhole),
     ...section('Alerts that differ', comparison.alerts?.differences ?? [], isWhole),
     ...section('Series that differ', comparison.series?.differences ?? [], isWhole),
-    ...section('Queries that differ', having('different'), isWhole),
+    ...section('Queries that differ', isWhole ? having('different') : differing(queries), isWhole),
     ...summary(comparison),
     conclusion(comparison),
   ].join('\n');

@@ -1,5 +1,7 @@
 /** Compares which series the servers have, metric by metric; if exact, also the number and the sum of their samples. */
+import type { Labels } from '../../lib/model/index.ts';
 import { metricSelector } from './expressions.ts';
+import { counterpartsOf, exampleOf } from './label_differences.ts';
 import { troubleOf } from './queries.ts';
 import { columnsOf, type Result, type ResultSeries } from './results.ts';
 import { both, type Pair, type Reply, sideNames, timeParameter } from './server.ts';
@@ -91,15 +93,28 @@ const ofJob = ({ metric }: ResultSeries): string =>
   metric['job'] === undefined ? 'series without a job' : `series of job ${JSON.stringify(metric['job'])}`;
 
 function unmatched(name: string, own: Pair<Map<string, ResultSeries>>): Finding[] {
-  return own.flatMap((all, side) =>
-    [...all]
-      .filter(([text]) => !own[1 - side]?.has(text))
-      .map(([example, series]) => ({
-        kind: `${ofJob(series)} only on ${sideNames[side]}`,
-        metric: name,
-        example,
-      })),
-  );
+  if (own[0].size === own[1].size && own[0].keys().every((text) => own[1].has(text))) return [];
+  const labelsOn = (side: 0 | 1): Labels[] =>
+    [...own[side].values()].map(({ metric }) => labelsOf({ ...metric, __name__: name }));
+  const sides = [labelsOn(0), labelsOn(1)] as const;
+  const pairs = counterpartsOf(sides);
+  const paired = new Set(pairs.flatMap(({ labels }) => labels));
+  return [
+    ...pairs.map((pair) => ({
+      kind: `series whose ${pair.difference}`,
+      metric: name,
+      example: exampleOf(pair),
+    })),
+    ...sides.flatMap((all, side) =>
+      all
+        .filter((labels) => !paired.has(labels) && !own[1 - side]?.has(labels.toString()))
+        .map((labels) => ({
+          kind: `${ofJob({ metric: labels.toRecord() })} only on ${sideNames[side]}`,
+          metric: name,
+          example: labels.toString(),
+        })),
+    ),
+  ];
 }
 
 function failure(name: string, replies: Pair<Reply<Result>>): MetricReport | undefined {
@@ -124,12 +139,12 @@ async function comparePresence(setting: Setting, name: string): Promise<MetricRe
   const lasting = new Set<string>();
   for (const timeMs of [endMs - lagMs, endMs + lagMs]) {
     const then = seriesOf(setting, name, await instant(setting, selector, timeMs));
-    for (const { kind, example } of unmatched(name, then)) lasting.add(kind + example);
+    for (const [side, all] of then.entries())
+      for (const text of all.keys()) if (!then[1 - side]?.has(text)) lasting.add(side + text);
   }
-  return {
-    counts,
-    findings: unmatched(name, series).filter(({ kind, example }) => lasting.has(kind + example)),
-  };
+  const lastingOn = (side: 0 | 1) =>
+    new Map([...series[side]].filter(([text]) => series[1 - side]?.has(text) || lasting.has(side + text)));
+  return { counts, findings: unmatched(name, [lastingOn(0), lastingOn(1)]) };
 }
 
 async function compareSamples(setting: Setting, name: string): Promise<MetricReport> {

@@ -75,3 +75,61 @@ test('a target that flaps is no lasting difference, even if it differs at both e
   assert.equal(await differing((timeMs) => timeMs >= 60_000), 0);
   assert.equal(await differing(() => false), 1);
 });
+
+test('a label that differs everywhere is named once, and the states are still compared', () => {
+  const side = (extra: Record<string, string>, down: number): State => ({
+    targets: Array.from({ length: 30 }, (_, i) => ({
+      labels: { job: `job-${i % 3}`, instance: `host-${i}`, ...extra },
+      health: i === down ? 'down' : 'up',
+      lastError: '',
+    })),
+    groups: [],
+  });
+  const subjects = (a: State, b: State): string[] =>
+    compareStates([a, b], { ignored: [] }).targets.differences.map(({ subject }) => subject);
+  assert.deepEqual(subjects(side({ cluster: 'eu' }, -1), side({}, 4)), [
+    'The label "cluster" is only on A',
+    '{cluster="eu", instance="host-4", job="job-1"}',
+  ]);
+  assert.deepEqual(subjects(side({ cluster: 'eu' }, -1), side({ cluster: 'us' }, -1)), [
+    'The label "cluster" has another value',
+  ]);
+  assert.deepEqual(subjects(side({ a: '1' }, -1), side({ b: '1' }, -1)), [
+    'The label "a" is only on A and label "b" is only on B',
+  ]);
+});
+
+test('neither the shipped rules nor a whole missing group hide a stray rule', () => {
+  const group = (name: string, rules: number) => ({
+    name,
+    interval: 15,
+    rules: Array.from({ length: rules }, (_, i) => ({
+      name: `Rule${i}`,
+      type: 'alerting',
+      query: 'up',
+      health: 'ok',
+      alerts:
+        name === 'torchring-watchdog'
+          ? [{ labels: { alertname: 'Watchdog' }, state: 'firing', activeAt: '' }]
+          : [],
+    })),
+  });
+  const groups = [
+    group('torchring', 40),
+    group('torchring-watchdog', 1),
+    group('hosts', 12),
+    group('web', 2),
+  ];
+  const { rules, alerts } = compareStates(
+    [
+      { targets: [], groups: [group('web', 1)] },
+      { targets: [], groups },
+    ],
+    { ignored: [] },
+  );
+  assert.deepEqual(
+    rules.differences.map(({ subject }) => subject),
+    ['The group hosts is only on B', 'web: Rule1'],
+  );
+  assert.deepEqual(alerts.differences, []);
+});

@@ -1,7 +1,8 @@
 /** Compares the servers' present state: targets, rules and alerts. */
 import { type Clock, delay } from '../../lib/base/index.ts';
-import { formatDuration, parseDuration } from '../../lib/model/index.ts';
+import { formatDuration, type Labels, parseDuration } from '../../lib/model/index.ts';
 import { canonical } from './expressions.ts';
+import { type Counterparts, counterpartsOf, exampleOf } from './label_differences.ts';
 import { both, type LabelSet, type Pair, type Server, sideNames } from './server.ts';
 import { type Difference, isIgnored, labelsOf, type Setting, timeText } from './setting.ts';
 
@@ -58,8 +59,17 @@ export function usualIntervals(
   };
 }
 
-/** `state` is compared, and `remark` only shown. */
-type Items = Map<string, { readonly state: string; readonly remark: string }>;
+interface Item {
+  /** Compared. */
+  readonly state: string;
+  /** Only shown. */
+  readonly remark: string;
+  /** Of a target or an alert. */
+  readonly labels?: Labels;
+  /** Of a rule. */
+  readonly group?: string;
+}
+type Items = Map<string, Item>;
 export type StatePart = 'targets' | 'rules' | 'alerts';
 
 function itemsOf({ targets, groups }: State, setting: Pick<Setting, 'ignored'>): Record<StatePart, Items> {
@@ -67,18 +77,26 @@ function itemsOf({ targets, groups }: State, setting: Pick<Setting, 'ignored'>):
   for (const { labels, health, lastError, scrapeInterval = '1m' } of targets) {
     if (isIgnored(setting, labelsOf(labels))) continue;
     const state = `${health}, every ${formatDuration(parseDuration(scrapeInterval))}`;
-    items.targets.set(labelsOf(labels).toString(), { state, remark: lastError });
+    items.targets.set(labelsOf(labels).toString(), { state, remark: lastError, labels: labelsOf(labels) });
   }
   for (const group of groups) {
     for (const { name, labels = {}, query, health, lastError = '', alerts } of group.rules) {
       const key = `${group.name}: ${name} ${labelsOf(labels)}`.replace(/ \{\}$/, '');
       let unique = key;
       for (let number = 2; items.rules.has(unique); number++) unique = `${key} #${number}`;
-      items.rules.set(unique, { state: `${health}: ${canonical(query)}`, remark: lastError });
+      items.rules.set(unique, {
+        state: `${health}: ${canonical(query)}`,
+        remark: lastError,
+        group: group.name,
+      });
       for (const alert of alerts ?? []) {
         if (isIgnored(setting, labelsOf(alert.labels))) continue;
         const remark = `active since ${timeText(Math.floor(Date.parse(alert.activeAt) / 1000) * 1000 || 0)}`;
-        items.alerts.set(labelsOf(alert.labels).toString(), { state: alert.state, remark });
+        items.alerts.set(labelsOf(alert.labels).toString(), {
+          state: alert.state,
+          remark,
+          labels: labelsOf(alert.labels),
+        });
       }
     }
   }
@@ -90,10 +108,11 @@ export interface StateReport {
   readonly differences: readonly Difference[];
 }
 
-function compareItems(sides: Pair<Items>, earlier: StateReport | undefined): StateReport {
-  const before = earlier && new Set(earlier.differences.map(({ subject }) => subject));
-  const differences = [...new Set([...sides[0].keys(), ...sides[1].keys()])]
-    .filter((key) => sides[0].get(key)?.state !== sides[1].get(key)?.state && before?.has(key) !== false)
+function compareItems(all: Pair<Items>, earlier: StateReport | undefined): StateReport {
+  const sides = [new Map(all[0]), new Map(all[1])] as const;
+  const summaries = [...takeLabelDifferences(sides), ...takeWholeGroups(sides)];
+  const single = [...new Set([...sides[0].keys(), ...sides[1].keys()])]
+    .filter((key) => sides[0].get(key)?.state !== sides[1].get(key)?.state)
     .sort()
     .map((subject) => ({
       subject,
@@ -102,10 +121,48 @@ function compareItems(sides: Pair<Items>, earlier: StateReport | undefined): Sta
         return `${sideNames[side]}: ${state}${remark === '' ? '' : ` (${remark})`}`;
       }),
     }));
-  return { counts: [sides[0].size, sides[1].size], differences };
+  const before = earlier && new Set(earlier.differences.map(({ subject }) => subject));
+  const differences = [...summaries, ...single].filter(({ subject }) => before?.has(subject) !== false);
+  return { counts: [all[0].size, all[1].size], differences };
+}
+
+/** Moves each of B's items that differs from one of A's in a label to the key of that one, so that their states are compared. */
+function takeLabelDifferences(sides: Pair<Items>): Difference[] {
+  const labelsOn = (side: 0 | 1): Labels[] => [...sides[side].values()].flatMap(({ labels }) => labels ?? []);
+  const pairs = counterpartsOf([labelsOn(0), labelsOn(1)]);
+  for (const { labels } of pairs) {
+    const [a, b] = [labels[0].toString(), labels[1].toString()];
+    sides[1].set(a, sides[1].get(b) as Item).delete(b);
+  }
+  return [...Map.groupBy(pairs, ({ difference }) => difference)].map(([difference, same]) => ({
+    subject: `The ${difference}`,
+    details: [`In ${same.length} of ${sides[0].size}`, `For example: ${exampleOf(same[0] as Counterparts)}`],
+  }));
+}
+
+/** Removes the groups of several rules that only one side has. Each is one difference, so that it leaves room for others in the report. */
+function takeWholeGroups(sides: Pair<Items>): Difference[] {
+  const groups = sides.map((items) => Map.groupBy(items, ([, { group }]) => group));
+  return groups.flatMap((own, side) =>
+    [...own].flatMap(([group, rules]) => {
+      if (group === undefined || rules.length === 1 || groups[1 - side]?.has(group)) return [];
+      for (const [key] of rules) sides[side]?.delete(key);
+      const names = rules.map(([key]) => key.slice(group.length + 2).replace(/ [{#].*/s, ''));
+      return {
+        subject: `The group ${group} is only on ${sideNames[side]}`,
+        details: [`${rules.length} rules: ${names.join(', ')}`],
+      };
+    }),
+  );
 }
 
 type StateReports = Readonly<Record<StatePart, StateReport>>;
+
+/** The groups of Torchring's own alerts that only B has. They are expected there, so neither they nor their alerts are compared. */
+export function shippedGroups([a, b]: Pair<State>): string[] {
+  const names = new Set(b.groups.map(({ name }) => name).filter((name) => /^torchring(-|$)/.test(name)));
+  return [...names.difference(new Set(a.groups.map(({ name }) => name)))];
+}
 
 /** With `earlier`, only differences that existed then count: one server notices every change before the other. */
 export function compareStates(
@@ -113,7 +170,9 @@ export function compareStates(
   setting: Pick<Setting, 'ignored'>,
   earlier?: StateReports,
 ): StateReports {
-  const [a, b] = [itemsOf(states[0], setting), itemsOf(states[1], setting)];
+  const shipped = shippedGroups(states);
+  const second = { ...states[1], groups: states[1].groups.filter(({ name }) => !shipped.includes(name)) };
+  const [a, b] = [itemsOf(states[0], setting), itemsOf(second, setting)];
   const part = (name: StatePart): StateReport => compareItems([a[name], b[name]], earlier?.[name]);
   return { targets: part('targets'), rules: part('rules'), alerts: part('alerts') };
 }

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { systemClock } from '../../lib/base/index.ts';
+import { compareServers } from './compare.ts';
+import { reportText } from './report.ts';
+import type { Client, LabelSet } from './server.ts';
+
+const names = ['a', 'b', 'c'];
+
+/** Each metric has a series for each of four jobs. A query returns those of the metric that it names. */
+function server(url: string, extra: LabelSet, strayJobs: readonly string[]): Client {
+  const dataOf = (path: string, form = new URLSearchParams()): unknown => {
+    if (path.startsWith('label/')) return names;
+    if (!path.startsWith('query')) return {};
+    const name = /\b[abc]\b/.exec(form.get('query') ?? '')?.[0];
+    const point = [Number(form.get('time') ?? form.get('start')), '1'];
+    const metrics = [
+      ...['w', 'x', 'y', 'z'].map((job) => ({ job, ...extra })),
+      ...(name === 'c' ? strayJobs : []).map((job) => ({ job })),
+    ];
+    return { result: metrics.map((metric) => ({ metric, values: [point] })) };
+  };
+  return {
+    url,
+    ask: async (_, path, __, form) => ({ status: 200, json: { data: dataOf(path, form) }, line: '' }),
+  };
+}
+
+test('a label that all series lack is named once for the series, and once for the queries', async () => {
+  const comparison = await compareServers({
+    clients: [server('http://a', { cluster: 'eu' }, []), server('http://b', {}, ['stray'])],
+    inputs: {
+      rules: names.map((expr) => ({ place: 'g', name: `R${expr}`, isAlert: true, expr })),
+      dashboards: [],
+      notes: [],
+    },
+    startMs: 3_600_000,
+    endMs: 7_200_000,
+    isExact: true,
+    tolerance: 0,
+    comparesSeries: true,
+    ignored: [],
+    variables: new Map(),
+    clock: systemClock,
+    progress: () => undefined,
+  });
+  assert.deepEqual(
+    comparison.series?.differences.map(({ subject }) => subject),
+    ['12 series whose label "cluster" is only on A', '1 series of job "stray" only on B'],
+  );
+  const text = reportText(comparison, false);
+  assert.match(text, /\n {2}2 queries differ only in that label "cluster" is only on A/);
+  assert.match(
+    text,
+    /alert Rc\n.*\n +In 4 of 5 series, label "cluster" is only on A\n.*\n +1 of 5 series differ\n +\{job="stray"\} is only on B/,
+  );
+});
