@@ -28,6 +28,7 @@ import type { CliOutput } from '../../command.ts';
 import { type FileProblem, missingFiles } from './files.ts';
 import { type LintOptions, lintExitCode, lintJobs, lintRules } from './lint.ts';
 import { checkTargets } from './targets.ts';
+import { explainVictoria, victoriaWarnings } from './victoria.ts';
 
 export type CheckKind = 'config' | 'rules' | 'alertmanager' | 'web-config' | 'policy' | 'access';
 
@@ -94,8 +95,8 @@ export async function runCheck(
 }
 
 const checks: Readonly<Record<CheckKind, Check>> = {
-  config: checkConfig,
-  rules: checkRules,
+  config: withVictoriaHints(checkConfig),
+  rules: withVictoriaHints(checkRules),
   alertmanager: checkAlertmanager,
   access: async (file) => {
     const access = await loadAccess(file, diskFiles.readText);
@@ -113,8 +114,32 @@ const checks: Readonly<Record<CheckKind, Check>> = {
   },
 };
 
-async function checkRules(file: string, options: CheckOptions): Promise<Verdict> {
-  const text = await (file === standardInput ? readAll(process.stdin) : diskFiles.readText(file));
+type Files = typeof diskFiles;
+
+/** The hints need the texts of the files, which are kept because a pipe can be read only once. */
+function withVictoriaHints(
+  check: (file: string, options: CheckOptions, files: Files) => Promise<Verdict>,
+): Check {
+  return async (file, options) => {
+    const texts = new Map<string, string>();
+    const readText = async (path: string): Promise<string> => {
+      const text = await (path === standardInput ? readAll(process.stdin) : diskFiles.readText(path));
+      texts.set(path, text);
+      return text;
+    };
+    try {
+      const verdict = await check(file, options, { ...diskFiles, readText });
+      const warnings = [...texts].flatMap(([path, text]) => victoriaWarnings(text, path));
+      return { ...verdict, lines: [...warnings.map(warningLine), ...verdict.lines] };
+    } catch (error) {
+      if (error instanceof ConfigError) explainVictoria(error, texts.get(error.file) ?? '');
+      throw error;
+    }
+  };
+}
+
+async function checkRules(file: string, options: CheckOptions, files: Files): Promise<Verdict> {
+  const text = await files.readText(file);
   const warnings: string[] = [];
   const groups = ruleGroupsIn(text, file, options, (message) => warnings.push(message));
   return {
@@ -146,12 +171,12 @@ function ruleGroupsIn(
   }
 }
 
-async function checkConfig(file: string, options: CheckOptions): Promise<Verdict> {
+async function checkConfig(file: string, options: CheckOptions, files: Files): Promise<Verdict> {
   const { syntaxOnly, compatibility } = options;
   const shared = { environment: process.env, compatibility };
   const config = syntaxOnly
-    ? parsePrometheusConfig(await diskFiles.readText(file), { ...shared, file, directory: directoryOf(file) })
-    : await loadPrometheusConfig(file, diskFiles, shared);
+    ? parsePrometheusConfig(await files.readText(file), { ...shared, file, directory: directoryOf(file) })
+    : await loadPrometheusConfig(file, files, shared);
   const agentWarnings = options.agent ? checkAgentConfig(file, config) : [];
   const missing = syntaxOnly ? [] : await missingFiles(config);
   const targets = await checkTargets(config, syntaxOnly);
