@@ -29,6 +29,7 @@ const assumedRate = 200 / 15_000;
 const rangeMsMin = 10_000;
 /** After a limit, requests ask for less, but not for fewer samples than this unless they hit a limit too. */
 const requestSamplesMin = 20_000;
+const regrowth = 1.02;
 
 export class Downloader {
   readonly #server: SourceServer;
@@ -59,22 +60,12 @@ export class Downloader {
       this.#samplesOf(piece) + (piece.names.length * lengthOf(piece.range)) / lengthOf(range);
     const total = pieces.reduce((sum, piece) => sum + weightOf(piece), 0);
     let done = 0;
-    const failed = new AbortController();
-    const either = AbortSignal.any([signal, failed.signal]);
-    const work = async (): Promise<void> => {
-      for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {
-        const halves = await this.#readOrDivide(piece, sink, either);
-        pieces.push(...halves);
-        if (halves.length === 0) done += weightOf(piece);
-        onProgress(done / total);
-        either.throwIfAborted();
-      }
-    };
-    const workers = Array.from({ length: this.#server.requestsMax }, () =>
-      work().catch((error) => failed.abort(error)),
-    );
-    await Promise.all(workers);
-    either.throwIfAborted();
+    await drain(pieces, this.#server.requestsMax, signal, async (piece, either) => {
+      const halves = await this.#readOrDivide(piece, sink, either);
+      pieces.push(...halves);
+      if (halves.length === 0) done += weightOf(piece);
+      onProgress(done / total);
+    });
     const rateOf = (name: string): number =>
       Math.max((sink.samples.get(name) ?? 0) / lengthOf(range), (this.#rates.get(name) ?? 0) / 2);
     if (sink.samples.size > 0) this.#rates = new Map(names.map((name) => [name, rateOf(name)]));
@@ -106,12 +97,10 @@ export class Downloader {
     if (isDivisible && samples > Math.min(this.#protocol.requestSamples, this.#requestSamplesMax))
       return halvesOf(piece, names.length === 1);
     try {
-      await this.#protocol.read(
-        [Matcher.oneOf(metricNameLabel, new Set(names)), ...matchers],
-        range,
-        sink,
-        signal,
-      );
+      const onName = Matcher.oneOf(metricNameLabel, new Set(names));
+      await this.#protocol.read({ matchers: [onName, ...matchers], range, isDivisible }, sink, signal);
+      // The limit may have been a passing overload.
+      this.#requestSamplesMax *= regrowth;
       return [];
     } catch (error) {
       if (!(error instanceof SourceError) || error.kind !== 'limit') throw error;
@@ -130,6 +119,30 @@ export class Downloader {
       return halvesOf(piece, names.length === 1);
     }
   }
+}
+
+/** Works on the last items of `stack`, to which `work` may add. After a failure it aborts the other work, and waits for it. */
+async function drain<T>(
+  stack: T[],
+  runningMax: number,
+  signal: AbortSignal,
+  work: (item: T, signal: AbortSignal) => Promise<void>,
+): Promise<void> {
+  const failed = new AbortController();
+  const either = AbortSignal.any([signal, failed.signal]);
+  const running = new Set<Promise<unknown>>();
+  while (!either.aborted && stack.length + running.size > 0) {
+    if (stack.length === 0 || running.size === runningMax) {
+      await Promise.race(running);
+      continue;
+    }
+    const task: Promise<unknown> = work(stack.pop() as T, either)
+      .catch((error: unknown) => failed.abort(error))
+      .finally(() => running.delete(task));
+    running.add(task);
+  }
+  await Promise.all(running);
+  either.throwIfAborted();
 }
 
 const lengthOf = ({ minMs, maxMs }: TimeRange): number => maxMs + 1 - minMs;

@@ -1,17 +1,12 @@
 /** Reads with instant queries of `{…}[RANGE]`, which return raw samples from any server that has the query API. */
-import { Samples, type TimeRange } from '../../../../formats/prometheus_files/index.ts';
+import { Samples } from '../../../../formats/prometheus_files/index.ts';
 import { errorText } from '../../../../lib/base/index.ts';
-import {
-  Labels,
-  type Matcher,
-  parseFloatText,
-  type SeriesColumns,
-  setNormalNaN,
-} from '../../../../lib/model/index.ts';
+import { Labels, parseFloatText, type SeriesColumns, setNormalNaN } from '../../../../lib/model/index.ts';
 import { histogramsOfJson, type JsonHistogram } from './json_histograms.ts';
 import {
   formHeaders,
   type Protocol,
+  type Selection,
   type SeriesSink,
   secondsOf,
   selectorOf,
@@ -41,8 +36,7 @@ export class InstantQuery implements Protocol {
   }
 
   async read(
-    matchers: readonly Matcher[],
-    range: TimeRange,
+    { matchers, range, isDivisible }: Selection,
     sink: SeriesSink,
     signal: AbortSignal,
   ): Promise<void> {
@@ -55,7 +49,7 @@ export class InstantQuery implements Protocol {
       ...wholeResultParameters,
     });
     const data = await this.#server.request(
-      { path: '/api/v1/query', headers: formHeaders, body: String(form), isDivisible: true },
+      { path: '/api/v1/query', headers: formHeaders, body: String(form), isDivisible },
       () => wholeBody(apiData),
       signal,
     );

@@ -9,6 +9,13 @@ export interface SeriesSink {
   columns(series: SeriesColumns): void;
 }
 
+export interface Selection {
+  readonly matchers: readonly Matcher[];
+  readonly range: TimeRange;
+  /** As in `SourceRequest`. */
+  readonly isDivisible: boolean;
+}
+
 export interface Protocol {
   /** For example "remote read". */
   readonly name: string;
@@ -17,7 +24,7 @@ export interface Protocol {
   /** Whether the server can store series without a metric name. */
   readonly hasNamelessSeries?: boolean;
   /** Rejects with SourceError unless the sink has been given every selected sample. */
-  read(matchers: readonly Matcher[], range: TimeRange, sink: SeriesSink, signal: AbortSignal): Promise<void>;
+  read(selection: Selection, sink: SeriesSink, signal: AbortSignal): Promise<void>;
 }
 
 export const formHeaders = { 'content-type': 'application/x-www-form-urlencoded' } as const;

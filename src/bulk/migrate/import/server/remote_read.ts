@@ -3,9 +3,8 @@ import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import { chunkedSeries, encodeReadRequest, sampledSeries } from '../../../../formats/remote/index.ts';
 import { errorText, snappySize } from '../../../../lib/base/index.ts';
 import type { Reply } from '../../../../lib/http/index.ts';
-import type { Matcher } from '../../../../lib/model/index.ts';
 import { type ExternalLabels, onOwnLabel, type SeriesClass, seriesClasses } from './external_labels.ts';
-import type { Protocol, SeriesSink } from './protocol.ts';
+import type { Protocol, Selection, SeriesSink } from './protocol.ts';
 import { incompleteResponse, SourceError } from './source_error.ts';
 import { type BodyReader, type SourceServer, wholeBody, wholeBodyBytesMax } from './source_server.ts';
 
@@ -40,8 +39,7 @@ export class RemoteRead implements Protocol {
   }
 
   async read(
-    given: readonly Matcher[],
-    range: TimeRange,
+    { matchers: given, range, isDivisible }: Selection,
     sink: SeriesSink,
     signal: AbortSignal,
   ): Promise<void> {
@@ -56,7 +54,7 @@ export class RemoteRead implements Protocol {
         toMs: range.maxMs,
       });
       await this.#server.request(
-        { path: '/api/v1/read', headers, body, isDivisible: true },
+        { path: '/api/v1/read', headers, body, isDivisible },
         (reply) => this.#readerFor(reply, sink, stored),
         signal,
       );
@@ -126,7 +124,7 @@ class FrameReader implements BodyReader<void> {
     let end = 0;
     for (;;) {
       this.#neededBytes = frameBytesAt(bytes, end);
-      // Text is short of a frame only by chance. It is kept whole for the error message.
+      // An error's text is not cut into frames, so that `end` can report all of it.
       if (end + this.#neededBytes > bytes.length || isText(bytes, end)) break;
       end += this.#neededBytes;
     }

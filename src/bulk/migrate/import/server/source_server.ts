@@ -62,7 +62,7 @@ export class SourceServer {
   #pool: Promise<HttpConnections> | undefined;
   #signer: AwsSigner | undefined;
   #hasResponded = false;
-  /** After a 429 or `Retry-After`, no request starts before this time. */
+  /** After 429, 5xx or `Retry-After`, no request starts before this time. */
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
@@ -167,7 +167,9 @@ export class SourceServer {
     abort.signal.throwIfAborted();
     if (isSuccess(reply)) return (reader ?? read(reply)).end();
     const error = statusError(reply.status, errorBody.bytes.toString());
-    const pauseMs = retryAfterMs(reply, clock.nowMs()) ?? (reply.status === 429 ? backoff.firstMs : 0);
+    const pauseMs =
+      retryAfterMs(reply, clock.nowMs()) ??
+      (reply.status === 429 || reply.status >= 500 ? backoff.firstMs : 0);
     this.#pausedUntilMs = Math.max(this.#pausedUntilMs, clock.monotonicMs() + Math.min(pauseMs, 60_000));
     throw error;
   }

@@ -1,8 +1,6 @@
 /** Reads from `/api/v1/export` of VictoriaMetrics, which streams a JSON object on each line. */
-import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import {
   Labels,
-  type Matcher,
   parseFloatText,
   type SeriesColumns,
   setNormalNaN,
@@ -11,6 +9,7 @@ import {
 import {
   formHeaders,
   type Protocol,
+  type Selection,
   type SeriesSink,
   secondsOf,
   selectorOf,
@@ -41,7 +40,7 @@ export class VictoriaExport implements Protocol {
     this.#warnings = warnings;
   }
 
-  read(matchers: readonly Matcher[], range: TimeRange, sink: SeriesSink, signal: AbortSignal): Promise<void> {
+  read({ matchers, range, isDivisible }: Selection, sink: SeriesSink, signal: AbortSignal): Promise<void> {
     const form = new URLSearchParams({
       'match[]': selectorOf(matchers),
       // VictoriaMetrics may round a fraction of a second down, and takes a start of 0 for a missing one.
@@ -51,7 +50,7 @@ export class VictoriaExport implements Protocol {
       ...wholeResultParameters,
     });
     return this.#server.request(
-      { path: '/api/v1/export', headers: formHeaders, body: String(form), isDivisible: true },
+      { path: '/api/v1/export', headers: formHeaders, body: String(form), isDivisible },
       () => lineReader((text) => sink.columns(this.#checked(seriesOfLine(text)))),
       signal,
     );

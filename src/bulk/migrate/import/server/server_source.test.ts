@@ -1,0 +1,238 @@
+/** Reads from a server that fails, limits or warns. The real programs are in test/e2e/import. */
+import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
+import type { IncomingHttpHeaders } from 'node:http';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { seededRandom, systemClock } from '../../../../lib/base/index.ts';
+import { firstIdentity, secondIdentity } from '../../../../lib/http/testing/identities.ts';
+import { Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
+import { addRaw, assertSameSamples, filtered, type RawSamples } from '../../testing/raw_samples.ts';
+import { noProgress, temporaryDirectory, testScope } from '../../testing/sources.ts';
+import { type Read, type StandInOptions, startStandIn } from '../../testing/stand_in.ts';
+import { dayMs, groupCount } from '../source.ts';
+import { openServer, type ProtocolName } from './server_source.ts';
+import { readServerSettings } from './settings.ts';
+import { SourceServer } from './source_server.ts';
+
+const protocols: readonly ProtocolName[] = ['remote-read', 'victoriametrics', 'query'];
+const stepMs = 300_000;
+const nowMs = Date.UTC(2026, 0, 10, 3);
+const startMs = nowMs - 2 * dayMs;
+
+/** Three metrics with 1, 2 and 3 series. Some samples lie exactly on the borders of periods. */
+const stored = ['a', 'b', 'b', 'c', 'c', 'c'].map((name, i): SeriesColumns => {
+  const timestamps = Float64Array.from(
+    { length: (2 * dayMs) / stepMs },
+    (_, at) => startMs + at * stepMs + (i % 3) - 1,
+  );
+  const labels = Labels.fromRecord({ __name__: name, job: 'j', instance: `ü${i}` });
+  return { labels, timestamps, values: timestamps.map((_, at) => at * i + 0.5) };
+});
+const expected: RawSamples = {};
+for (const series of stored) addRaw(expected, series);
+
+interface Setup extends StandInOptions {
+  readonly settings?: object;
+  readonly retryForMs?: number;
+  readonly scope?: ReturnType<typeof testScope>;
+}
+
+/** Does not sort or deduplicate, except that it takes the periods oldest first. */
+async function read(context: TestContext, protocol: ProtocolName, setup: Setup = {}): Promise<RawSamples> {
+  const { retryForMs, scope = testScope({}, { nowMs }) } = setup;
+  const file = join(temporaryDirectory(context), 'source.yml');
+  writeFileSync(file, JSON.stringify(setup.settings ?? {}));
+  const url = await startStandIn(context, stored, setup);
+  const server = new SourceServer(url, readServerSettings(file), {
+    clock: systemClock,
+    version: 'test',
+    retryForMs,
+  });
+  context.after(() => server.close());
+  const source = await openServer(
+    server,
+    { protocol, signal: new AbortController().signal },
+    scope,
+    noProgress,
+  );
+  const samples: RawSamples = {};
+  try {
+    for (const part of source.parts) {
+      await part.fetch?.(() => undefined);
+      const own: RawSamples = {};
+      for (let group = 0; group < groupCount; group++)
+        for (const series of part.read(group)) addRaw(own, series);
+      for (const [key, list] of Object.entries(own)) samples[key] = [...list, ...(samples[key] ?? [])];
+    }
+  } finally {
+    source.close();
+  }
+  return samples;
+}
+
+const fail =
+  (status: number, text: string, headers = {}) =>
+  ({ response }: Read) =>
+    response.writeHead(status, headers).end(text);
+
+test('each sample is read once, however the responses are cut into packets', async (context) => {
+  const random = seededRandom(1);
+  const onRead = ({ body, response }: Read) => {
+    // Each write is one chunk for the client.
+    for (let at = 0, end = 0; at < body.length; at = end) {
+      end = at + 1 + random.below(random.below(2) === 0 ? 4 : 400);
+      response.write(body.subarray(at, end));
+    }
+    return response.end();
+  };
+  for (const protocol of protocols) assertSameSamples(await read(context, protocol, { onRead }), expected);
+  assertSameSamples(await read(context, 'remote-read', { onRead, isSampled: true }), expected);
+});
+
+test('only the selected series and times are read, and older ones are named', async (context) => {
+  const range = { minMs: -Infinity, maxMs: nowMs - 7 * stepMs };
+  const scope = testScope(
+    { selectors: ['a', '{__name__=~"a|c",instance!="ü4"}'], range },
+    { nowMs, retentionMs: dayMs },
+  );
+  const wanted = filtered(
+    expected,
+    (series, timeMs) => !/^b|ü4/.test(series) && timeMs >= nowMs - dayMs && timeMs <= range.maxMs,
+  );
+  assertSameSamples(await read(context, 'query', { scope }), wanted);
+  assert.match([...scope.findings.warnings].join(), /older than the cluster's retention of 1d/);
+});
+
+test('a request is repeated after 429, 5xx, a lost connection and an error in mid-stream', async (context) => {
+  const runs = protocols.map(async (protocol) => {
+    const faults = [
+      fail(429, 'rate limit exceeded', { 'retry-after': '0.3' }),
+      fail(503, 'starting'),
+      ({ body, response }: Read) =>
+        response.write(body.subarray(0, body.length >> 1), () => response.destroy()) || true,
+      ({ body, response }: Read) =>
+        response.end(
+          Buffer.concat([
+            body.subarray(0, protocol === 'query' ? 50 : 0),
+            Buffer.from('a store went away\n'),
+          ]),
+        ),
+      ({ body, response }: Read) => response.end(body.subarray(0, -5)),
+    ];
+    let reads = 0;
+    const onRead = (one: Read) => one.samples > 0 && reads++ % 2 === 0 && faults.shift()?.(one);
+    assertSameSamples(await read(context, protocol, { onRead }), expected);
+    assert.equal(faults.length, 0);
+  });
+  await Promise.all(runs);
+});
+
+test('a request that hits a limit is divided, and few run at once', async (context) => {
+  const limits = [
+    fail(400, 'exceeded sample limit (100)'),
+    fail(422, '{"error":"query processing would load too many samples into memory in query execution"}'),
+    fail(413, ''),
+    fail(504, ''),
+  ];
+  for (const protocol of protocols) {
+    let [running, most, refused] = [0, 0, 0];
+    const onRead = async (one: Read) => {
+      most = Math.max(most, ++running);
+      await sleep(1);
+      running--;
+      if (one.samples <= 300) return false;
+      // Mimir can hit a limit after its stream has begun.
+      if (refused++ === 0 && protocol === 'remote-read')
+        return one.response.end(
+          Buffer.concat([one.body, Buffer.from('the query exceeded the maximum number of chunks\n')]),
+        );
+      return (limits[refused] ?? limits[0])?.(one);
+    };
+    assertSameSamples(await read(context, protocol, { onRead }), expected);
+    assert.ok(refused >= limits.length);
+    assert.equal(most, 2);
+  }
+});
+
+test('timeouts of a server that is briefly overloaded do not stop the import', async (context) => {
+  // The range is too short to be divided.
+  const range = { minMs: nowMs - stepMs - 5000, maxMs: nowMs - stepMs + 1 };
+  let reads = 0;
+  const onRead = (one: Read) => ++reads <= 2 && fail(503, 'query timed out')(one);
+  const scope = testScope({ selectors: ['a'], range }, { nowMs });
+  const wanted = filtered(expected, (series, timeMs) => series.startsWith('a') && timeMs >= range.minMs);
+  assertSameSamples(await read(context, 'query', { onRead, scope }), wanted);
+  assert.equal(reads, 3);
+});
+
+test('a limit that no division avoids stops the import, and names the metric', async (context) => {
+  const onRead = (one: Read) =>
+    one.series.length > 2 && fail(422, 'the query exceeded the maximum number of series')(one);
+  await assert.rejects(read(context, 'query', { onRead }), /maximum number of series.* s of c at .*--match/);
+});
+
+test('a response with a warning, or a partial one, is never taken as complete', async (context) => {
+  for (const [mark, reason] of [
+    [{ warnings: ['store-2 is down'] }, /the server warns: store-2 is down/],
+    [{ isPartial: true }, /marks it as partial/],
+  ] as const) {
+    const data = { resultType: 'matrix', result: [] };
+    const partial = ({ response }: Read) =>
+      response.end(JSON.stringify({ status: 'success', data, ...mark }));
+    await assert.rejects(read(context, 'query', { onRead: partial, retryForMs: 0 }), reason);
+    let reads = 0;
+    assertSameSamples(
+      await read(context, 'query', { onRead: (one) => ++reads === 3 && partial(one) }),
+      expected,
+    );
+  }
+});
+
+test('a refusal stops the import at once', async (context) => {
+  let reads = 0;
+  const onRead = (one: Read) => ++reads && fail(401, 'no org id')(one);
+  await assert.rejects(
+    read(context, 'remote-read', { onRead }),
+    /\/api\/v1\/read: HTTP status 401 Unauthorized: no org id/,
+  );
+  assert.equal(reads, 1);
+});
+
+test('every request has the credentials and headers of the settings', async (context) => {
+  const directory = temporaryDirectory(context);
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
+  };
+  const tlsConfig = {
+    ca_file: file('ca', firstIdentity.cert),
+    cert_file: file('cert', secondIdentity.cert),
+    key_file: file('key', secondIdentity.key),
+  };
+  const tls = { ...firstIdentity, ca: secondIdentity.cert, requestCert: true };
+  for (const [credentials, authorization] of [
+    [{ authorization: { credentials_file: file('token', 'secret\n') } }, /^Bearer secret$/],
+    [{ basic_auth: { username: 'a', password_file: file('password', 'b') } }, /^Basic YTpi$/],
+    [
+      { sigv4: { region: 'eu-west-1', access_key: 'id', secret_key: 'key' } },
+      /^AWS4-HMAC-SHA256 Credential=id\/\d+\/eu-west-1\/aps\/.*x-scope-orgid/,
+    ],
+  ] as const) {
+    const seen: IncomingHttpHeaders[] = [];
+    const settings = { ...credentials, headers: { 'X-Scope-OrgID': 'team-a' }, tls_config: tlsConfig };
+    assertSameSamples(
+      await read(context, 'remote-read', { settings, tls, onRequest: ({ headers }) => seen.push(headers) }),
+      expected,
+    );
+    for (const headers of seen) {
+      assert.match(headers.authorization ?? '', authorization);
+      assert.equal(headers['x-scope-orgid'], 'team-a');
+    }
+  }
+  assert.throws(
+    () => readServerSettings(file('bad.yml', '\nheader: {}')),
+    /bad\.yml:2: header: unknown field/,
+  );
+});
