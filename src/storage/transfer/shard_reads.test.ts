@@ -27,7 +27,7 @@ test('a bulk read waits for verification and handoffs, fails at a loss, and repo
     } as unknown as HostedShards;
     const reads = new ShardReads({ view, hosted, isTableCurrent: async () => isTableCurrent });
     const response = await reads.respond(
-      { type: 'read', shard: 0, fromMs: 5, toMs: 9 },
+      { type: 'read', shard: 0, shards: 1, fromMs: 5, toMs: 9 },
       { clock, breathe: async () => undefined },
     );
     return decodeMessage<Doubts>(response).header.doubts;

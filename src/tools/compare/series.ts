@@ -93,7 +93,7 @@ const ofJob = ({ metric }: ResultSeries): string =>
   metric['job'] === undefined ? 'series without a job' : `series of job ${JSON.stringify(metric['job'])}`;
 
 function unmatched(name: string, own: Pair<Map<string, ResultSeries>>): Finding[] {
-  if (own[0].size === own[1].size && own[0].keys().every((text) => own[1].has(text))) return [];
+  if (own[0].size === own[1].size && [...own[0].keys()].every((text) => own[1].has(text))) return [];
   const labelsOn = (side: 0 | 1): Labels[] =>
     [...own[side].values()].map(({ metric }) => labelsOf({ ...metric, __name__: name }));
   const sides = [labelsOn(0), labelsOn(1)] as const;

@@ -161,7 +161,7 @@ type StateReports = Readonly<Record<StatePart, StateReport>>;
 /** The groups of Torchring's own alerts that only B has. They are expected there, so neither they nor their alerts are compared. */
 export function shippedGroups([a, b]: Pair<State>): string[] {
   const names = new Set(b.groups.map(({ name }) => name).filter((name) => /^torchring(-|$)/.test(name)));
-  return [...names.difference(new Set(a.groups.map(({ name }) => name)))];
+  return [...names].filter((name) => !a.groups.some((group) => group.name === name));
 }
 
 /** With `earlier`, only differences that existed then count: one server notices every change before the other. */
