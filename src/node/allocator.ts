@@ -6,22 +6,24 @@ import { createRequire } from 'node:module';
 
 type Trim = (keptBytes: number) => number;
 
-let trim: Trim | undefined;
+/** Null if it is not available. */
+let trim: Trim | null | undefined;
 
-/** The optional library Koffi calls the C function. Without it, or with another C library, the memory stays for reuse. */
-function loadTrim(): Trim {
+/** The optional library Koffi calls the C function. It is missing after `--omit=optional`, and other C libraries lack the function. */
+function loadTrim(): Trim | null {
+  if (process.platform !== 'linux') return null;
   try {
     return createRequire(import.meta.url)('koffi')
       .load('libc.so.6')
       .func('int malloc_trim(size_t)');
   } catch {
-    return () => 0;
+    return null;
   }
 }
 
-/** Gives the freed memory of all threads back to the system. It takes some milliseconds. */
-export function returnFreedMemory(): void {
-  if (process.platform !== 'linux') return;
-  trim ??= loadTrim();
-  trim(0);
+/** Gives the freed memory of all threads back to the system, in about 10 ms. Returns false where that is not possible. */
+export function returnFreedMemory(): boolean {
+  if (trim === undefined) trim = loadTrim();
+  trim?.(0);
+  return trim !== null;
 }

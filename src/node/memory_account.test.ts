@@ -70,15 +70,15 @@ test('queries are refused first, then new series, then rules, and all are accept
 /** Two workers of a node with a limit of 100 MiB, of which 60 are in use. */
 function workers() {
   const [clock, table] = [new VirtualClock(), ledgerTable(2)];
-  const process = { used: 60, calls: [] as string[] };
+  const process = { used: 60, buffers: 0, calls: [] as string[] };
   const memory = {
     usedBytes: () => process.used * mebibyte,
     threadBytes: () => 0,
     heapShare: () => 0,
-    bufferBytes: () => 0,
+    bufferBytes: () => process.buffers * mebibyte,
     collect: () => undefined,
     collectLater: () => void process.calls.push('collect'),
-    trim: () => void process.calls.push('trim'),
+    trim: () => process.calls.push('trim') > 0,
   };
   const start = (row: number) => new MemoryAccount(100 * mebibyte, clock, memory, undefined, { table, row });
   return { a: start(1), b: start(2), start, clock, process };
@@ -162,6 +162,15 @@ test('memory is collected and returned when large queries pause, and never by a 
   assert.deepEqual(process.calls, ['collect', 'trim']);
   process.used = 95;
   assert.deepEqual([a.usedBytes, process.calls.length], [95 * mebibyte, 2]);
+});
+
+test('where freed buffers can be trimmed, queries get only the room that the trim makes', () => {
+  const { a, process } = workers();
+  Object.assign(process, { used: 83, buffers: 20 });
+  assert.equal(fits(a, 'queries', 0.5), true);
+  process.buffers = 0;
+  assert.deepEqual([fits(a, 'queries', 0.5), process.calls], [true, []]);
+  assert.deepEqual([fits(a, 'queries', 3), process.calls[0]], [false, 'trim']);
 });
 
 test('a rule cannot take all that is free at once', () => {

@@ -41,6 +41,8 @@ const collectedAtOnceBytesMax = 96 * 2 ** 20;
 const backgroundSpacingMs = 2_000;
 /** A collection in the background has usually ended after this long. */
 const backgroundCollectionMs = 1_500;
+/** Freed buffers of less than this share of a margin are not worth a trim. */
+const trimmedShare = 1 / 8;
 /** New series may use up to this many margins that queries still hold. With more, the node could reach its limit before the queries end. */
 const lentMarginsMax = 2;
 
@@ -56,8 +58,8 @@ interface ProcessMemory {
   collect(): 'begun' | undefined;
   /** Begins a collection that does not stop the thread. */
   collectLater?(): void;
-  /** Gives freed memory back to the system. */
-  trim?(): void;
+  /** Gives freed memory back to the system. Returns false where that is not possible. */
+  trim?(): boolean;
 }
 
 /** Stays open, because opening it costs more than reading it. */
@@ -257,14 +259,19 @@ export class MemoryAccount implements MemoryUse {
     return this.#reading;
   }
 
-  /** Until they are trimmed, freed buffers stay resident. Queries can reuse those, so they count as room. */
+  /** Freed buffers stay resident. If a query needs their memory, they are trimmed, or else count as room because it can reuse them. */
   #roomForQueries(): number {
     const { usedBytes } = this.#read();
     const bufferBytes = this.#process.bufferBytes();
     const returnedBytes = Math.max(0, this.#last.usedBytes - usedBytes);
     const reusableBytes = Math.max(0, this.#last.bufferBytes - bufferBytes - returnedBytes);
     this.#last = { usedBytes, bufferBytes: bufferBytes + reusableBytes };
-    // That is only an estimate, so it never takes queries past the point where new series are rationed.
+    const isNeeded = this.ledger.pendingBytes >= this.#room('queries');
+    if (isNeeded && reusableBytes > trimmedShare * marginBytes(this.limitBytes) && this.#process.trim?.()) {
+      this.#last = { usedBytes: this.#read().usedBytes, bufferBytes };
+      return this.#room('queries');
+    }
+    // This is only an estimate, so it never takes queries past the point where new series are rationed.
     return Math.min(this.#room('queries') + reusableBytes, this.#room('growth'));
   }
 

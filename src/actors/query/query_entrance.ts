@@ -82,7 +82,7 @@ export class QueryEntrance {
   }
 }
 
-/** Any query costs about as much as so many samples. */
+/** The fixed cost of a query, as the number of samples that take as long to read. */
 const baseCost = 10_000;
 /** For work without statistics. */
 const samplesPerMs = 2_000;

@@ -1,4 +1,7 @@
-/** Admits the large evaluations of a worker. Memory is measured, so rules that begin together would each find room that only one has. */
+/**
+ * Checks that the alerts of a worker's large rules fit in memory together. Alerts show in the resident memory only once they are
+ * stored, so two rules that begin at once would otherwise both find the same free memory.
+ */
 import { errorText } from '../../lib/base/index.ts';
 import { alertBytes } from './alert.ts';
 import { AlertMemoryError } from './errors.ts';

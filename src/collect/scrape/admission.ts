@@ -24,11 +24,14 @@ const unlimited: ScrapeMemory = {
 
 /** A request takes about this much memory, and as much CPU as parsing a body of this size. */
 const requestBytes = 32 * 1024;
-/** A turn lasts until the target's actor has run again and the event loop has turned, which the responses of earlier scrapes delay. */
+/**
+ * A scrape's turn lasts until its request is sent and the event loop has gone round once. Parsing earlier responses delays that,
+ * so a busy worker starts fewer scrapes.
+ */
 const turnWindow = { targetMs: 50, min: 32 * requestBytes, max: 1_024 * requestBytes };
-/** A scrape keeps its place in the queue, so that all targets of an overloaded job are scraped equally often. */
+/** A scrape may wait for several intervals without losing its place, so that all targets of an overloaded job are scraped equally often. */
 const waitMaxMs = 5 * 60_000;
-/** A small job must be able to start, whatever fills the memory. */
+/** Every job may grow by 1 MiB even on a full node, so that a small job can always start. */
 const growthBytesMin = 2 ** 20;
 const growthHalfLifeMs = 5 * 60_000;
 
@@ -48,20 +51,20 @@ export interface ScrapeTicket extends Ticket {
   isAwaitingCreation(): boolean;
 }
 
-/** One job's way in. */
+/** Admits the scrapes of one job. */
 export interface JobAdmission {
   readonly job: string;
-  /** Gives the memory for a body of that size once the scrape may be sent. Rejects with OverloadError or the signal's reason. */
+  /** Waits until the scrape may be sent, and reserves the memory for a body of that size. Rejects with OverloadError or the signal's reason. */
   enter(bodyBytes: number, signal: AbortSignal): ScrapeTicket | Promise<ScrapeTicket>;
   /** The number of its scrapes that are due, and have not been sent. */
   waiting(): number;
-  /** The memory for a scrape that its owner has admitted, and has this node fetch. */
+  /** Reserves memory, without waiting, for a scrape that this node fetches for another node. */
   enterForPeer(): Ticket;
-  /** Whether the job may keep so many more bytes. `promisedBytes` were granted earlier, and are not in use yet. */
+  /** Whether the job may take `bytes` more for new targets or series. `promisedBytes` were granted earlier, and are not in use yet. */
   mayGrow(bytes: number, promisedBytes?: number): boolean;
-  /** The same for a target whose series are stored already, as after a takeover or a restart. */
+  /** Whether `bytes` fit for a target whose series are stored already, as after a takeover or a restart. */
   mayResume(bytes: number): boolean;
-  /** The same for the cache of those series. Scrapes go on without it, so it leaves room for their garbage and for rules. */
+  /** Whether `bytes` fit for such a target's series cache. Scrapes work without the cache, so it stops at 92% of the limit. */
   mayCache(bytes: number): boolean;
   /** Reports that a scrape was skipped, or a part of it refused. */
   refused(bodyBytes: number): void;

@@ -17,9 +17,9 @@ export function forgetStart(clock: Clock): Timer {
   });
 }
 
-/** Collects at once, the young generation, too, and empties pages to give them back. */
+/** Collects both generations at once, and returns the emptied pages to the system. */
 function shrinkHeap(): void {
-  // There with Node's --expose-gc, which bin/torchring sets.
+  // `gc` exists with Node's --expose-gc, which bin/torchring sets.
   globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 

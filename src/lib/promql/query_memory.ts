@@ -13,7 +13,7 @@ const keptGrantBytes = 64 * 2 ** 20;
 
 /** A collection has to mark the whole label cache, so a read must leave that much more garbage to be worth one. */
 const largeBytes = (): number => 96 * 2 ** 20 + labelCache.bytes;
-/** How often a read of this thread has grown beyond that. */
+/** How many reads of this thread have grown beyond `largeBytes`. */
 let largeReads = 0;
 
 /** Starts a garbage collection after a large read. V8 would wait until the heap is twice as large as during the read. */
@@ -53,6 +53,7 @@ export function queryMemory(bytesMax: number, reservation: Reservation): Charge 
     reservation.take(held + grantBytes - granted);
     if (granted < largeBytes() && held + grantBytes >= largeBytes()) largeReads++;
     granted = held + grantBytes;
+    if (!isLarge) reservation.adopt(grantBytes);
     isLarge = true;
     reused = 0;
   };

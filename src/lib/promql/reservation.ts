@@ -65,6 +65,11 @@ export class Reservation {
     this.#grantedBytes = 0;
   }
 
+  /** Adds bytes that the read allocated while it was still small. */
+  adopt(bytes: number): void {
+    if (!this.#isReleased) this.#hold(bytes);
+  }
+
   giveBack(bytes: number): void {
     this.#hold(-Math.min(bytes, this.#heldBytes));
   }

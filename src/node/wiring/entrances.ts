@@ -39,7 +39,7 @@ export function createEntrances(
       capacity: new DelayWindow({ ...window(targetMs, min), lateMs }),
       observer: overloadReporter(kind, deps),
     });
-  /** These last as long as their client takes to read them. */
+  /** For work that lasts until its client has read the response. A slow client loses its place, so that it blocks no other. */
   const streamed = (kind: WorkKind, targetMs: number, min: number): Entrance =>
     new Entrance({
       clock,

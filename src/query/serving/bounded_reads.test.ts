@@ -91,7 +91,8 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
     },
   };
   const limits = { samplesMax: 1e9, timeoutMs: 1e9, lookbackMs: 1_800_000, memoryMax: 0, ...own };
-  const engine = new Engine({ limits, clock, memory: fakeNodeMemory(() => hasRoom) });
+  const memory = fakeNodeMemory(() => hasRoom);
+  const engine = new Engine({ limits, clock, memory });
   const open = (shards: readonly number[]) =>
     viewOf(
       stores.filter(({ shard }) => shards.includes(shard)),
@@ -124,6 +125,7 @@ function worker(own: Partial<EngineLimits> = {}, hasRoom = true) {
     abort,
     seen,
     endSlice,
+    memory,
     async query(expr: string, steps = 1): Promise<number[]> {
       const range = {
         startMs: nowMs - (steps - 1) * 60_000,
@@ -237,6 +239,21 @@ test('lookups are charged, and hold only about as much as their limit', async ()
   );
   assert.deepEqual(await worker(small).lookUp('labelValues', 'wide', 3), ['0', '1', '10']);
   await assert.rejects(worker({}, false).lookUp('series', 'wide'), /--memory\.limit/);
+});
+
+test('lookups and federation release their reservation, whether they succeed or fail', async () => {
+  const reads = [
+    (reader: Worker) => reader.lookUp('series', 'wide'),
+    (reader: Worker) => reader.federate('{job="wide"}'),
+  ];
+  for (const read of reads) {
+    for (const memoryMax of [0, 6e6]) {
+      const reader = worker({ memoryMax });
+      await read(reader).catch(() => undefined);
+      const { peakBytes, heldBytes, pendingBytes } = reader.memory;
+      assert.deepEqual([peakBytes > 0, heldBytes, pendingBytes], [true, 0, 0]);
+    }
+  }
 });
 
 test('the selectors of a federation request share one budget, and batches give the same response', async () => {

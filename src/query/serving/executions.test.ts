@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { test } from 'node:test';
 import { silentLogger } from '../../lib/base/index.ts';
 import { Labels, Matcher, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { fakeNodeMemory } from '../../lib/promql/testing/node_memory.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import {
   dayMs,
@@ -34,6 +35,32 @@ test('a read that reaches its deadline times the query out, instead of leaving a
     errorType: 'timeout',
     message: 'query timed out in expression evaluation',
   });
+});
+
+test('the encoded response is reserved before it is made, and until it has been sent', async (t) => {
+  const clock = new VirtualClock();
+  let roomBytes = Number.POSITIVE_INFINITY;
+  const memory = fakeNodeMemory((bytes) => memory.heldBytes + bytes < roomBytes);
+  const engine = new Engine({ limits: { samplesMax: 10, timeoutMs: 300, lookbackMs: 10 }, clock, memory });
+  const column = Float64Array.from({ length: 300_000 }, (_, i) => i);
+  const series = [{ labels: Labels.empty, timestamps: column, values: column }];
+  const open = () => ({ select: async () => series }) as never;
+  const view = { table: { version: 1 }, isAt: () => true, checkFresh: () => {} } as never;
+  const executions = new Executions({ engine, clock, log: silentLogger, open, view });
+  const payload = encodeSelect({ tableVersion: 1, deadlineMs: 300 }, { matchers: [], fromMs: 0, toMs: 1 }, 0);
+  const request = { kind: 'select', shards: [0], payload, deadlineMs: 300 };
+
+  const callbacks: (() => void)[] = [];
+  const response = await executions.run(request, t.signal, (callback) => callbacks.push(callback));
+  assert.ok(memory.heldBytes > 2 * column.byteLength + response.length, `${memory.heldBytes}`);
+  callbacks[0]?.();
+  assert.deepEqual([memory.heldBytes, memory.pendingBytes, response.length], [0, 0, 0]);
+
+  // There is room for the samples, but not for their encoding.
+  roomBytes = 2 * column.byteLength + 3e6;
+  const refused = await executions.run(request, t.signal);
+  assert.throws(() => openResponse(refused), /close to its memory limit/);
+  assert.deepEqual([memory.heldBytes, memory.pendingBytes], [0, 0]);
 });
 
 test('a node that is one table behind waits for it before it checks the placement of series', async (t) => {

@@ -1,6 +1,6 @@
 /**
- * A request waits for the memory of its body before that is read, and for its turn only afterwards, so that a slow upload
- * delays no other. One that cannot start in time gets 503, which senders retry.
+ * Admits HTTP requests in two steps. A request first waits until there is memory for its body. Once the body is read, it waits for
+ * its turn to be processed, so a slow upload delays no other request. A request that cannot start in time gets 503, which senders retry.
  */
 
 import { type Readable, Transform } from 'node:stream';
@@ -43,10 +43,10 @@ export interface RequestEntrances extends Readonly<Record<Queue, Entrance>> {
   readonly bodyBytesMax: number;
 }
 
-/** Any request costs about as much as so many bytes of its body. */
+/** The fixed cost of a request, as the number of body bytes that take as long to process. */
 export const requestCost = 4_096;
 
-/** How long a client may read nothing of a response for which there is no room. */
+/** A client that reads nothing for this long is disconnected if the node needs the memory of its response. */
 export const unreadMsMax = 5_000;
 
 export const tooLargeText = (bytesMax: number): string =>
@@ -60,7 +60,7 @@ export function queuedAs(
   return { config: { ...config, queue } };
 }
 
-/** How long a request has waited for the memory of its body. Its upload does not count, so a slow link costs no turn. */
+/** How long a request has waited for the memory of its body. Upload time does not count, so a slow link does not cause a 503. */
 const waitedMs = new WeakMap<FastifyRequest, number>();
 
 export function senderOf(request: FastifyRequest): Sender {

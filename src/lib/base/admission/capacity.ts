@@ -1,28 +1,28 @@
-/** How much work may be inside an entrance at once. */
+/** How much work an entrance lets run at once. */
 
 export interface Capacity {
   /** In the unit of the work's cost. */
   readonly size: number;
-  /** Work has been inside for so long. `isNeeded`: other work is waiting. */
+  /** Called when work ends, with the time that it ran. `isNeeded` is true if other work is waiting. */
   observe?(cost: number, insideMs: number, isNeeded: boolean): void;
-  /** Nothing is inside or waiting. */
+  /** Called when no work is running or waiting. */
   rest?(): void;
 }
 
 export interface DelayLimits {
-  /** A class of work that tolerates less delay gives way to one that tolerates more. */
+  /** The window shrinks while work takes longer than this. On a busy node, the class with the lower target therefore shrinks first. */
   readonly targetMs: number;
-  /** Keeps the class from starving. */
+  /** The smallest window, which keeps this class of work from starving. */
   readonly min: number;
   readonly max: number;
   /**
-   * Work that takes longer is close to its deadline, and shrinks the window even below `min`. Such a window also starts
-   * at its smallest, because a new process is slow, and all nodes may get their first work at once.
+   * Work that takes longer than this is close to its deadline, and may shrink the window to 1/16 of `min`. With `lateMs`, the
+   * window also starts that small, because a new process is slow, and all nodes may get their first work at once.
    */
   readonly lateMs?: number;
 }
 
-/** The most that the size changes by while its contents are replaced once. */
+/** While one window's worth of work passes through, the window grows or shrinks by at most half. */
 const gain = 0.5;
 const lateShareMin = 1 / 16;
 
@@ -48,7 +48,7 @@ export class DelayWindow implements Capacity {
     );
   }
 
-  /** The next burst may be of a more expensive kind. */
+  /** An idle window returns to `min`, because the next burst may cost more for each byte than the last. */
   rest(): void {
     this.size = Math.min(this.size, this.#limits.min);
   }

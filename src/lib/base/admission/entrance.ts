@@ -13,13 +13,13 @@ export interface Work {
   /** A user, tenant, client address or job. */
   readonly source: string;
   readonly cost: number;
-  /** How the status names it, if not by its source. */
+  /** The name that the status shows for this work. Default: its source. */
   readonly name?: string;
 }
 
-/** Held for as long as the work is inside. */
+/** Work holds its ticket from when it is admitted until it ends. */
 export interface Ticket {
-  /** Raises the cost to this without waiting. False if there is no room. */
+  /** Raises the work's total cost to `cost`, without waiting. Returns false if there is no room. */
   grow(cost: number): boolean;
   /** Sets the cost, whether or not there is room. */
   resize(cost: number): void;
@@ -29,7 +29,7 @@ export interface Ticket {
 
 export interface EntranceObserver {
   entered(work: Work, waitedMs: number): void;
-  /** Called every second for the first work of each flow, if that has waited for a second. */
+  /** Called every second for the oldest waiting work of each flow, once that has waited for a second. */
   delayed(work: Work): void;
   refused(work: Work): void;
 }
@@ -38,13 +38,13 @@ export interface EntranceOptions {
   readonly clock: Clock;
   readonly capacity: Capacity;
   readonly observer?: EntranceObserver | undefined;
-  /** Each flow may have so many entries, whatever they cost. */
+  /** Each flow may always have this many pieces of work running, whatever they cost. */
   readonly flowEntriesMin?: number;
-  /** Beyond so many entries, only sources that have few may enter. 0: no limit. */
+  /** Once this many pieces of work are running, only sources that have few of them may start more. 0: no limit. */
   readonly entriesMax?: number;
-  /** The queue's length for each source, and a tenth of its total. Without it, the callers bound the queue. */
+  /** The most work that one source may have waiting. All sources together may have ten times as much. Default: no limit. */
   readonly waitingMax?: number;
-  /** Work that takes longer is waiting for its client, and no longer keeps other work out. */
+  /** Work that runs longer than this is assumed to wait for its client, and stops counting against the capacity. */
   readonly stalledMs?: (cost: number) => number;
 }
 
@@ -72,9 +72,9 @@ interface Flow {
   start: number;
 }
 
-/** A flow that holds at most the first share of the capacity may pass the others, in a reserve of the second share. */
+/** A flow that holds at most 1/16 of the capacity may skip the queue. Such flows share a reserve of 1/4 on top of the capacity. */
 const [smallShare, reserveShare] = [1 / 16, 1 / 4];
-/** Work of any size may enter while half of the capacity is free. It counts as at most this share, to leave room for others. */
+/** Work of any size may start while half of the capacity is free. It counts as 3/4 of the capacity at most, so that others still fit. */
 const largeShare = 3 / 4;
 const fullQueuesMax = 10;
 const longWaitMs = 1_000;
@@ -113,7 +113,7 @@ export class Entrance {
     return this.#waiting.sizeOf(source);
   }
 
-  /** The cost of the work inside. */
+  /** The total cost of the running work. */
   get used(): number {
     return this.#used.main + this.#used.reserve;
   }
@@ -233,7 +233,7 @@ export class Entrance {
     return limit === 0 || this.#entries.admits({ limit }, {}, source);
   }
 
-  /** Only the work whose turn it is may take the main part, or a stream of small work would keep large work out for ever. */
+  /** Only the work that is next in the queue may use the main capacity. Otherwise a stream of small work would starve large work. */
   #roomFor(flow: Flow, cost: number, isInTurn: boolean): 'main' | 'reserve' | undefined {
     const { capacity, flowEntriesMin = 0 } = this.#options;
     const { main, reserve } = this.#used;

@@ -20,9 +20,9 @@ const sourceKinds = {
 } as const;
 export type WorkKind = keyof typeof sourceKinds;
 
-/** A burst is no overload: work must be delayed for so long. */
+/** An overload is reported only after work has been delayed for this long, so that a short burst is not. */
 const lastingMs = 3_000;
-/** The overload ends after so long without a delay or a refusal. Shares cover one to two of these periods. */
+/** An overload ends after this long without a delay or a refusal. The reported shares of sources cover the last one or two such periods. */
 const periodMs = 5_000;
 const namesMax = 1_000;
 const nameLengthMax = 200;

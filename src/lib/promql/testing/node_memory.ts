@@ -4,17 +4,20 @@ import type { NodeMemory } from '../reservation.ts';
 interface FakeNodeMemory extends NodeMemory {
   pendingBytes: number;
   heldBytes: number;
+  peakBytes: number;
 }
 
 export function fakeNodeMemory(hasRoom: (bytes: number, isEssential: boolean) => boolean): FakeNodeMemory {
   const memory: FakeNodeMemory = {
     pendingBytes: 0,
     heldBytes: 0,
+    peakBytes: 0,
     addPending(bytes) {
       memory.pendingBytes += bytes;
     },
     addHeld(bytes) {
       memory.heldBytes += bytes;
+      memory.peakBytes = Math.max(memory.peakBytes, memory.heldBytes);
     },
     refusal: (bytes, isEssential) => (hasRoom(bytes, isEssential) ? undefined : 'full'),
   };

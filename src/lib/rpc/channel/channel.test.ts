@@ -285,3 +285,28 @@ test('a damaged packet closes the pipe at worst', async () => {
   }
   assert.ok(closed > 50 && closed < 200, `${closed} closed`);
 });
+
+test('a large response is announced before it arrives, and the server learns when it is sent or dropped', async () => {
+  const size = 4 * windowBytes;
+  let gone = 0;
+  const world = new World(async (_, { whenSent }) => {
+    whenSent?.(() => gone++);
+    return [new Uint8Array(size)];
+  });
+  const seen: number[][] = [];
+  const onLargeResponse = (bytes: number): void => void seen.push([bytes, gone]);
+  await world.until(world.client.request(requestOf({ onLargeResponse })));
+  assert.deepEqual([seen, gone], [[[size, 0]], 1]);
+
+  world.responseBytes = 0;
+  const refused = world.client.request(requestOf({ onLargeResponse: () => assert.fail('no room') }));
+  await assert.rejects(world.until(refused), /no room/);
+  await world.pass(1_000);
+  assert.deepEqual([gone, world.closed, world.responseBytes < size / 2], [2, 0, true]);
+
+  const cut = world.client.request(requestOf());
+  await world.exchange();
+  world.client.close(closedError('cut'));
+  await assert.rejects(cut, /cut/);
+  assert.equal(gone, 3);
+});

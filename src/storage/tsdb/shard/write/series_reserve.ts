@@ -24,7 +24,7 @@ import {
 export interface SeriesReserveOptions {
   readonly clock: Clock;
   readonly memory: MemoryUse;
-  /** Followers store whatever the owner accepts, so it rations for them too. */
+  /** A follower cannot refuse a series, so the owner also rations when one of its followers is short of memory. */
   readonly isFollowerLow?: () => boolean;
   /** How many more series fit once memory is low. */
   readonly series: number;
@@ -37,11 +37,11 @@ export interface SeriesRequest {
   readonly freeSlots: number;
 }
 
-/** A job may grow until it has taken as much as is still free, and one of its metrics until it has taken this share of that. */
+/** With 8,000 series left in the reserve, a job is refused once it has grown by 8,000, and one of its metrics at 1,000. */
 const metricShare = 1 / 8;
-/** Of the whole reserve, whatever scrapes and senders have taken. */
+/** Each rule may add this share of the whole reserve, even if scrapes and senders have used it up. */
 const ruleShare = 1 / 4;
-/** Of the reserve, while only a follower is short of memory. It is probably smaller, and has several owners. */
+/** While only a follower is short of memory, the owner uses this share of its reserve. The follower also gets series from other owners. */
 const followerShare = 1 / 4;
 /** With fewer free slots a store is treated as if memory were low. The last ones are kept for rules and report series. */
 const freeSlotsLow = slotsMax / 16;
