@@ -11,6 +11,7 @@ import type { Figure } from '../figure.ts';
 import { chartOf, type Point } from './support/overload/chart.ts';
 import { type Load, type LoadOutcome, startLoad } from './support/overload/load.ts';
 import { type Requests, smallRequests } from './support/overload/others.ts';
+import { drawPairs, runPair } from './support/overload/pairs.ts';
 import { Programs } from './support/overload/programs.ts';
 import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
 
@@ -30,17 +31,24 @@ const loads: Readonly<Record<string, Row>> = {
   'writes-200': writes(200),
   'writes-1000': writes(1_000),
   'writes-2500': writes(2_500),
+  'small-writes-100': writes(100, 2_000, 0),
   'small-writes': writes(1_000, 2_000, 0),
   labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
   growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0 },
   alerts: { kind: 'growth', targets: 16, series: 5_000, intervalMs, rules: 6 },
-  graphs: { kind: 'graphs', clients: 60 },
+  graphs: { kind: 'graphs', clients: 60, series: 100_000 },
 };
-const units = { writes: 'samples/s', targets: 'scrapes/s', growth: 'scrapes/s', graphs: 'graphs/s' };
+const units = {
+  writes: 'samples/s',
+  targets: 'scrapes/s',
+  growth: 'scrapes/s',
+  graphs: 'graphs/s',
+  'wide graphs': 'graphs/s',
+};
 
 const setting = (name: string): string | undefined => process.env[`TORCHRING_BENCH_${name}`];
-const rows = setting('ROWS')?.split(',') ?? Object.keys(loads);
+const rows = setting('ROWS')?.split(',') ?? [...Object.keys(loads), 'pairs'];
 const sizes = (setting('NODES') ?? '3,1,0').split(',').map(Number);
 const seconds = Number(setting('SECONDS') ?? 75);
 const limitBytes = Number(setting('GIB') ?? 2) * 2 ** 30;
@@ -63,30 +71,66 @@ export default async function* overload(): AsyncGenerator<Figure> {
     const name = ['Prometheus', '1 node'][size] ?? `${size} nodes`;
     const curve: Point[] = [];
     curves.set(name, curve);
-    for (const row of rows)
-      for await (const { max, ...one } of run(row, size, curve))
+    const rates = { curve, bestBySamples: new Map<number, number>() };
+    for (const row of rows.filter((one) => one !== 'pairs'))
+      for await (const { max, ...one } of run(row, size, rates))
         yield {
           ...one,
           figure: `${name}, ${row}: ${one.figure}`,
           ...(size > 0 && max !== undefined && { max }),
         };
   }
-  if (out !== undefined) writeFileSync(join(out, 'overload.svg'), chartOf(curves));
+  if (out !== undefined && [...curves.values()].flat().length > 0)
+    writeFileSync(join(out, 'overload.svg'), chartOf(curves));
+  if (rows.includes('pairs')) yield* pairs();
 }
 
-async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<Figure> {
+async function* pairs(): AsyncGenerator<Figure> {
+  const clusters = sizes.filter((size) => size > 0);
+  if (clusters.length === 0) return;
+  const options = {
+    limitBytes: Number(setting('GIB') ?? 0.5) * 2 ** 30,
+    seconds: Number(setting('SECONDS') ?? 35),
+  };
+  for (const pair of drawPairs(Number(setting('SEED') ?? 1), setting('PAIRS') ?? '8', clusters)) {
+    const [names, nodes] = [pair.names.join('+'), pair.nodes === 1 ? '1 node' : `${pair.nodes} nodes`];
+    const onEnd = (programs: Programs): void => saveLogs(`${names}-${pair.nodes}`, programs);
+    for await (const one of runPair(pair, { ...options, onEnd }))
+      yield { ...one, figure: `${nodes} at ${pair.fullPercent}%, ${names}: ${one.figure}` };
+  }
+}
+
+function saveLogs(prefix: string, { servers }: Programs): void {
+  if (out === undefined) return;
+  for (const server of servers)
+    writeFileSync(join(out, `${prefix}-${server.name}.log`), server.logLines().join('\n'));
+}
+
+/** The write rates of one size of cluster so far. */
+interface Rates {
+  readonly curve: Point[];
+  /** By the number of samples in a request. */
+  readonly bestBySamples: Map<number, number>;
+}
+
+async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Figure> {
   const load = loads[row];
   if (load === undefined) throw new Error(`TORCHRING_BENCH_ROWS: "${row}" is none of ${Object.keys(loads)}`);
   const [programs, outside] = [new Programs(), new Outside()];
   let thread: Worker | undefined;
   try {
     await outside.listen('127.0.0.1');
-    await programs.start(size, limitBytes, outside, load.kind === 'growth' ? load.rules : 0);
+    await programs.start(size, limitBytes, outside, { rules: load.kind === 'growth' ? load.rules : 0 });
     await programs.servers[0]?.waitFor('scrapes all targets', () => !outside.scrapes.includes(0));
     const nodes = programs.nodes.all;
     const urls = programs.servers.map(({ url }) => url);
     const disruptedBefore = await disruptions(nodes);
-    thread = await startLoad({ load, urls, targetsFile: programs.targetsFile, durationMs: seconds * 1000 });
+    thread = await startLoad({
+      load,
+      urls,
+      targetsFile: programs.targetsFiles[0] ?? '',
+      durationMs: seconds * 1000,
+    });
 
     outside.scrapes.fill(0);
     const requests = smallRequests(urls, targetCount, seconds, size > 0);
@@ -101,7 +145,7 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
     await Promise.all([thread.terminate(), sleep(size === 0 ? 0 : recoveryMs)]);
 
     yield { figure: 'done', value: done / seconds, unit: units[load.kind] };
-    if (load.kind === 'writes') yield rateFigure(load, done / seconds, curve);
+    if (load.kind === 'writes') yield rateFigure(load, done / seconds, rates);
     for (const [code, value] of Object.entries(responses))
       yield { figure: `status ${code}`, value, unit: 'requests' };
     yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
@@ -131,21 +175,24 @@ async function* run(row: string, size: number, curve: Point[]): AsyncGenerator<F
       max: 0,
     };
   } finally {
-    for (const server of out === undefined ? [] : programs.servers)
-      writeFileSync(join(out ?? '', `${row}-${size}-${server.name}.log`), server.logLines().join('\n'));
+    saveLogs(`${row}-${size}`, programs);
     await thread?.terminate();
     await programs.close();
     outside.close();
   }
 }
 
-/** Only the loads with a pause offer a fixed rate, and join the curve. */
+/**
+ * Small requests cost more for each sample even without overload, so a load is compared only with those of the same request size.
+ * Only the loads with a pause offer a fixed rate, and join the curve.
+ */
 function rateFigure(
   { connections, samples, pauseMs }: Load & { kind: 'writes' },
   accepted: number,
-  curve: Point[],
+  { curve, bestBySamples }: Rates,
 ): Figure {
-  const best = Math.max(accepted, ...curve.map((point) => point.accepted));
+  const best = Math.max(accepted, bestBySamples.get(samples) ?? 0);
+  bestBySamples.set(samples, best);
   if (pauseMs > 0) curve.push({ offered: (connections * samples * 1000) / pauseMs, accepted });
   return {
     figure: 'below the best rate',

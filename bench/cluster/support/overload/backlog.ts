@@ -11,11 +11,11 @@ const elementBytesMax = 60;
 const digits = (value: number, width: number): string => String(value).padStart(width, '0');
 
 /** All have the same length. */
-function labelsOf(series: number): Labels {
+function labelsOf(series: number, job: string): Labels {
   const id = digits(Math.imul(series + 1, 0x9e3779b1) >>> 0, 10);
   return fromFlat([
     ...['__name__', `backlog_${digits(Math.floor(series / instances) % 20, 2)}_total`, 'id', id],
-    ...['instance', `host-${digits(series % instances, 3)}.example.org:9100`, 'job', 'backlog'],
+    ...['instance', `host-${digits(series % instances, 3)}.example.org:9100`, 'job', job],
   ]);
 }
 
@@ -51,11 +51,13 @@ export class Backlog {
   readonly #startMs: number;
   #step = 0;
 
-  constructor(firstSeries: number, series: number, startMs: number) {
+  constructor(firstSeries: number, series: number, startMs: number, job = 'backlog') {
     this.#series = series;
     this.#startMs = startMs;
     const round = new ByteWriter();
-    const samples = Array.from({ length: series }, (_, i) => encoded(labelsOf(firstSeries + i), startMs));
+    const samples = Array.from({ length: series }, (_, i) =>
+      encoded(labelsOf(firstSeries + i, job), startMs),
+    );
     const [first] = samples as [Uint8Array];
     compress(round, first.subarray(0, -valueFromEnd));
     compress(round, first.subarray(-valueFromEnd));

@@ -24,13 +24,18 @@ export type Load =
       /** So many alerting rules fire on each series, with its value in a label. */
       readonly rules: number;
     }
-  | { readonly kind: 'graphs'; readonly clients: number };
+  /** Sums over all series, which the nodes compute in batches. */
+  | { readonly kind: 'graphs'; readonly clients: number; readonly series: number }
+  /** Every series as a line of 30, 120 or 480 points, all asked of one node. */
+  | { readonly kind: 'wide graphs'; readonly clients: number; readonly series: number };
 
 export interface LoadSpec {
   readonly load: Load;
   readonly urls: readonly string[];
   readonly targetsFile: string;
   readonly durationMs: number;
+  /** The load begins at the thread's first message. */
+  readonly waits?: boolean;
 }
 
 export interface LoadOutcome {
@@ -40,7 +45,7 @@ export interface LoadOutcome {
   readonly responses: Record<number, number>;
 }
 
-/** Resolves once the load has begun. The thread posts its outcome at the end, and in response to any message. */
+/** Resolves once the load has begun or waits. The thread posts its outcome at the end, and in response to any message. */
 export async function startLoad(workerData: LoadSpec): Promise<Worker> {
   const thread = new Worker(new URL('./load_thread.ts', import.meta.url), { workerData });
   await once(thread, 'message');

@@ -11,13 +11,13 @@ import { Backlog } from './backlog.ts';
 import type { Load, LoadOutcome, LoadSpec } from './load.ts';
 
 const backlogSeries = 200_000;
-const graphSeries = 100_000;
 const graphSamples = 60;
+const wideGraphPoints = [30, 120, 480] as const;
 /** Prometheus' `remote_timeout`, `min_backoff` and `max_backoff`. */
 const sender = { timeoutMs: 30_000, backoffMs: 30, backoffMaxMs: 5_000 };
 const backlogStartMs = Date.now() - 30 * 60_000;
 
-const { load, urls, targetsFile, durationMs } = workerData as LoadSpec;
+const { load, urls, targetsFile, durationMs, waits } = workerData as LoadSpec;
 const outcome: LoadOutcome = { done: 0, responses: {} };
 const agent = new Agent({ keepAlive: true, maxFreeSockets: 10_000 });
 let endMs = Number.POSITIVE_INFINITY;
@@ -129,37 +129,65 @@ async function growth({ targets: count, series, intervalMs }: Load & { kind: 'gr
   };
 }
 
-async function graphs({ clients }: Load & { kind: 'graphs' }): Promise<Start> {
-  for (let first = 0; first < graphSeries; first += 500)
-    await deliver(0, '/api/v1/write', new Backlog(first, 500, backlogStartMs).next(500 * graphSamples));
+async function storeSeries(job: string, series: number, samples: number): Promise<void> {
+  for (let first = 0; first < series; first += 500) {
+    const backlog = new Backlog(first, 500, backlogStartMs, job);
+    for (let sent = 0; sent < samples; sent += graphSamples)
+      await deliver(0, '/api/v1/write', backlog.next(500 * graphSamples));
+  }
+}
+
+/** `queryOf` gets a new number each time. No two queries have the same text, so neither a cache nor an earlier run helps. */
+function askers(
+  clients: number,
+  queryOf: (sent: number, client: number) => { query: string; points: number; node: number },
+): Start {
   let sent = 0;
   const run = async (client: number): Promise<void> => {
     while (Date.now() < endMs) {
-      // No two have the same text, so neither a cache nor an earlier run helps.
-      const query = `sum by (instance) (rate({job="backlog", id!="${sent++}"}[10s]))`;
-      const [start, end] = [`${backlogStartMs / 1000}`, `${backlogStartMs / 1000 + graphSamples / 2}`];
-      if (
-        await deliver(
-          client,
-          `/api/v1/query_range?${new URLSearchParams({ query, start, end, step: '0.5' })}`,
-        )
-      )
-        outcome.done++;
+      const { query, points, node } = queryOf(sent++, client);
+      const [start, end] = [`${backlogStartMs / 1000}`, `${backlogStartMs / 1000 + points / 2}`];
+      const parameters = new URLSearchParams({ query, start, end, step: '0.5' });
+      if (await deliver(node, `/api/v1/query_range?${parameters}`)) outcome.done++;
     }
   };
   return () => Array.from({ length: clients }, (_, client) => run(client));
 }
 
+async function graphs({ clients, series }: Load & { kind: 'graphs' }): Promise<Start> {
+  await storeSeries('graphs', series, graphSamples);
+  return askers(clients, (sent, client) => ({
+    query: `sum by (instance) (rate({job="graphs", id!="${sent}"}[10s]))`,
+    points: graphSamples,
+    node: client,
+  }));
+}
+
+async function wideGraphs({ clients, series }: Load & { kind: 'wide graphs' }): Promise<Start> {
+  await storeSeries('wide', series, Math.max(...wideGraphPoints));
+  return askers(clients, (sent, client) => ({
+    query: `{job="wide", id!="${sent}"}`,
+    points: wideGraphPoints[client % wideGraphPoints.length] ?? 0,
+    node: 0,
+  }));
+}
+
 function prepare(): Start | Promise<Start> {
   if (load.kind === 'writes') return writes(load);
   if (load.kind === 'growth') return growth(load);
+  if (load.kind === 'wide graphs') return wideGraphs(load);
   return load.kind === 'targets' ? targets(load) : graphs(load);
 }
 
 const start = await prepare();
+if (waits === true && parentPort !== null) {
+  parentPort.postMessage('prepared');
+  await once(parentPort, 'message');
+}
 endMs = Date.now() + durationMs;
 start();
-parentPort?.on('message', () => parentPort?.postMessage(outcome)).postMessage('started');
+parentPort?.on('message', () => parentPort?.postMessage(outcome));
+if (waits !== true) parentPort?.postMessage('started');
 await sleep(durationMs);
 discover([]);
 parentPort?.postMessage(outcome);
