@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { version04 } from '../../cluster/index.ts';
 import { ControlState } from '../../cluster/testing/control_state.ts';
 import { fakeCluster } from '../../cluster/testing/fake_cluster.ts';
+import { Labels } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
+import { silenceMatches } from '../alertmanager/index.ts';
 import { SilenceStore } from './silence_store.ts';
 
 function world(countMax: number) {
@@ -98,4 +100,10 @@ test("an acknowledgement keeps its alert's fingerprint and start through a resto
   const id = await first.put('shop', '', fields);
   await second.store.restore(first.store.get(id) ?? {});
   assert.deepEqual(second.store.get(id)?.acknowledges, { fingerprint: 'f', startsAtMs: 5_000 });
+});
+
+test('a silence that was stored with half a surrogate pair matches the label as it is posted now', async () => {
+  const { store, put } = world(10);
+  const id = await put('', '', { matchers: [{ name: 'a', value: 'cut \ud83d', isRegex: false }] });
+  assert.ok(silenceMatches(store.get(id) ?? assert.fail(), Labels.fromRecord({ a: 'cut \ufffd' })));
 });

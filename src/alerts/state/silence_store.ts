@@ -1,7 +1,7 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
 import { randomUUID } from 'node:crypto';
 import { type Consensus, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
-import { type Clock, CodedError, FairPool, type OnRefusal } from '../../lib/base/index.ts';
+import { type Clock, CodedError, FairPool, type OnRefusal, wellFormedJson } from '../../lib/base/index.ts';
 import {
   BadSilenceError,
   defaultSilenceLimits,
@@ -26,7 +26,9 @@ const silencesMax = 50_000;
 const totalBytes = { limit: 64 * 1024 * 1024 };
 
 function decode({ key, payload }: KeyedEntry): Silence {
-  const { version, silence } = JSON.parse(decoder.decode(payload)) as { version: number; silence: Silence };
+  // Releases before 0.10.0 stored half surrogate pairs. Such a matcher must match the U+FFFD in posted labels.
+  const json = wellFormedJson(decoder.decode(payload));
+  const { version, silence } = JSON.parse(json) as { version: number; silence: Silence };
   if (version === formatVersion) return silence;
   throw new CodedError('silence_format', `silence ${key} has format version ${version}`);
 }

@@ -32,6 +32,7 @@ export { CodedError, errorText } from './errors.ts';
 export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';
 export { Heap } from './heap.ts';
+export { jsonText, parseFirstValue } from './lenient_json.ts';
 export {
   createLogger,
   type LogFormat,
@@ -74,4 +75,5 @@ export { SnappySizeError, snappySize, snappyUncompress } from './snappy/uncompre
 export { atOnce, endsStep, inSlices, type Steps, sortInSteps } from './steps.ts';
 export { untilAborted } from './until_aborted.ts';
 export { type TimedWrites, WaitGauge } from './wait_gauge.ts';
+export { wellFormedJson, wellFormedJsonBytes } from './well_formed_json.ts';
 export { within } from './within.ts';

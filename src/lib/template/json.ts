@@ -9,7 +9,7 @@ import { TemplateList, TemplateMap, type TemplateValue } from './value.ts';
 const depthMax = 50;
 
 function quoteJson(text: string): string {
-  return JSON.stringify(text).replace(
+  return JSON.stringify(text.toWellFormed()).replace(
     /[<>&\u2028\u2029]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );

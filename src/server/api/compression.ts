@@ -14,6 +14,7 @@ import {
   zstdCompress,
 } from 'node:zlib';
 import type { FastifyReply } from 'fastify';
+import { wellFormedJsonBytes } from '../../lib/base/index.ts';
 
 /** Below it compression costs more than it saves. */
 const compressedBytesMin = 1024;
@@ -53,7 +54,10 @@ export function encodingFor(acceptEncoding: string | string[] | undefined): stri
  * Sends the parts in order as one body. The caller has set all headers except length, and encoding unless the parts have one. Large bodies are
  * freed once sent: left to the garbage collector, a few of them would trigger a full collection.
  */
-export async function sendParts(reply: FastifyReply, parts: readonly Uint8Array[]): Promise<FastifyReply> {
+export async function sendParts(reply: FastifyReply, given: readonly Uint8Array[]): Promise<FastifyReply> {
+  const isJson =
+    reply.getHeader('content-type') === 'application/json' && !reply.hasHeader('content-encoding');
+  const parts = isJson ? given.map(wellFormedJsonBytes) : given;
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   const name =
     length < compressedBytesMin || reply.hasHeader('content-encoding')

@@ -1,5 +1,6 @@
 /** Prometheus' response envelope, put around bytes that a worker made without parsing them. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
+import { wellFormedJson } from '../../lib/base/index.ts';
 import type { Reply } from './backend.ts';
 import { sendParts } from './compression.ts';
 import { errorBody, statusOfError } from './errors.ts';
@@ -52,7 +53,7 @@ export function sendText(
 
 /** Uncompressed, for short messages. As bytes, because fastify names a charset for text, and Prometheus names none for JSON. */
 export function sendJson(reply: FastifyReply, body: string): FastifyReply {
-  return reply.header('content-type', 'application/json').send(Buffer.from(body));
+  return reply.header('content-type', 'application/json').send(Buffer.from(wellFormedJson(body)));
 }
 
 /** Aborted when the client disconnects before the response. */

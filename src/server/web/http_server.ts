@@ -1,7 +1,7 @@
 /** The HTTP listeners of a node: the same plugins on each address. */
 import { networkInterfaces } from 'node:os';
-import fastify, { type FastifyInstance } from 'fastify';
-import { CodedError, errorText } from '../../lib/base/index.ts';
+import fastify, { type FastifyInstance, type onRequestHookHandler } from 'fastify';
+import { CodedError, errorText, wellFormedJson } from '../../lib/base/index.ts';
 import { httpServerOptions } from '../api/index.ts';
 import { guard, type ServerLimits, type WebSettings, webServer } from './web_server.ts';
 
@@ -37,6 +37,15 @@ export interface ListenOptions {
   readonly hasAccessControl?: boolean;
 }
 
+const mediaType = /^[\w!#$%&'*+.^`|~-]+\/[\w!#$%&'*+.^`|~-]+\s*(;|$)/;
+
+/** Fastify refuses an empty or malformed Content-Type on every route. Go's servers leave that to the route. */
+const ignoreMalformedType: onRequestHookHandler = ({ raw: { headers } }, _reply, done) => {
+  const type = headers['content-type'];
+  if (type !== undefined && !mediaType.test(type)) delete headers['content-type'];
+  done();
+};
+
 /** Rejects with CodedError `listen_address` when the address can't be bound. */
 export async function listen(
   address: string,
@@ -45,6 +54,8 @@ export async function listen(
 ): Promise<HttpListener> {
   const { host, port } = hostAndPort(address);
   const app = fastify(httpServerOptions((handle) => webServer(settings, limits, handle)));
+  app.setReplySerializer((value) => wellFormedJson(JSON.stringify(value)));
+  app.addHook('onRequest', ignoreMalformedType);
   guard(app, settings, !hasAccessControl);
   await mount(app);
   try {

@@ -15,6 +15,7 @@ import {
   type Registry,
   Summary,
   waitWhile,
+  wellFormedJson,
 } from '../../lib/base/index.ts';
 import { shownUrl } from '../../lib/http/index.ts';
 import { hasHeartbeatLabel, Labels, LabelsBuilder } from '../../lib/model/index.ts';
@@ -172,7 +173,8 @@ export class AlertSender {
     this.#errors.inc({ alertmanager: url }, 0);
     try {
       const headers = { 'content-type': 'application/json' };
-      const { status } = await client.post(url, JSON.stringify(alerts), headers, abort.signal);
+      const body = wellFormedJson(JSON.stringify(alerts));
+      const { status } = await client.post(url, body, headers, abort.signal);
       if (status < 200 || status > 299) throw new Error(`bad response status ${status}`);
       this.#failures.succeeded(url);
     } catch (error) {

@@ -1,4 +1,5 @@
 /** Encoding and size limits of request bodies. They match Go's, so a limit is reached at the same size as in Alertmanager. */
+import { wellFormedJson } from '../../../lib/base/index.ts';
 import { compareBytes } from '../../../lib/model/index.ts';
 import { escapeQuery } from '../../../lib/template/index.ts';
 
@@ -12,7 +13,7 @@ export function omitEmpty<T extends object>(fields: T): Partial<T> {
 
 export function encodeJson(value: unknown): string {
   const escaped = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
-  return `${JSON.stringify(value).replace(/[<>&\u2028\u2029]/g, escaped)}\n`;
+  return `${wellFormedJson(JSON.stringify(value)).replace(/[<>&\u2028\u2029]/g, escaped)}\n`;
 }
 
 export function encodeQuery(parameters: Readonly<Record<string, string>>): string {

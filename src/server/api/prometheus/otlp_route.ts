@@ -2,6 +2,7 @@
 
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { FastifyInstance, RouteHandlerMethod } from 'fastify';
+import { wellFormedJson } from '../../../lib/base/index.ts';
 import { needs, permitOf } from '../access.ts';
 import { senderOf } from '../admission.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
@@ -64,7 +65,7 @@ function exportResponse({ dropped }: WriteResponse, isJson: boolean): Uint8Array
       rejectedDataPoints: String(dropped.points),
       errorMessage: dropped.reason,
     };
-    return Buffer.from(JSON.stringify({ partialSuccess }));
+    return Buffer.from(wellFormedJson(JSON.stringify({ partialSuccess })));
   }
   if (dropped === undefined) return new Uint8Array(0);
   const writer = new BinaryWriter().tag(1, WireType.LengthDelimited).fork();

@@ -1,7 +1,7 @@
 /** Remote read. The request goes to a worker unchanged; a streamed response is sent with backpressure. */
 
 import { Readable } from 'node:stream';
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { needs, permitOf } from '../access.ts';
 import { sendParts } from '../compression.ts';
 import { plainError, plainErrorHandler } from '../refusals.ts';
@@ -15,7 +15,11 @@ const chunksType = 'application/x-streamed-protobuf; proto=prometheus.ChunkedRea
 
 /** POST /read: 200 with the answer in one piece or in frames, else a line of text with what is wrong. */
 export function registerRemoteReadRoute(app: FastifyInstance, backend: RemoteBackend): void {
-  const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler };
+  // As in Prometheus, the body is protobuf whatever its type. curl calls every body a form.
+  const onRequest = async ({ raw }: FastifyRequest): Promise<void> => {
+    delete raw.headers['content-type'];
+  };
+  const options = { ...needs.viewer, bodyLimit: bodyBytesMax, errorHandler: plainErrorHandler, onRequest };
   app.post('/read', options, async (request, reply) => {
     const body = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
     const response = await backend.read(
