@@ -368,6 +368,21 @@ test('JSON may give integers as numbers, enums by name, and unknown fields', () 
   assert.deepEqual(rowsOf(decode(bytes).batch), ['m 7 1700000000000', 'm NaN 1700000000123']);
 });
 
+test('JSON may have what Prometheus lets pass: long integers, odd floats and texts, null, and more after its end', () => {
+  const point = (time: string, value: string, more: string) =>
+    `{"timeUnixNano":${time},"asDouble":${value},"attributes":[${more}]}`;
+  const points = [
+    point('1700000000001000000', '"+Inf"', '{"key":"n","value":{"intValue":9007199254740993}}'),
+    point('1700000000002000000', '"nan"', '{"key":"t","value":{"stringValue":"\\ud83d\xe9"}}'),
+  ];
+  const metrics = `[{"name":"m","gauge":{"dataPoints":[${points}]}}]`;
+  const text = `{"resourceMetrics":[null,{"scopeMetrics":[{"metrics":${metrics}}]}]}'`;
+  assert.deepEqual(rowsOf(decode(readOtlpJson(Buffer.from(text, 'latin1'))).batch), [
+    'm{n="9007199254740993"} Infinity 1700000000001',
+    'm{t="\ufffd\ufffd"} NaN 1700000000002',
+  ]);
+});
+
 test('protobuf may repeat a message, replace a member of a oneof, and leave lists unpacked', () => {
   const dataPoints = [{ timeUnixNano, asInt: 1 }];
   const sum = [{ dataPoints }, { aggregationTemporality: 2 }, { isMonotonic: true }];
