@@ -10,6 +10,8 @@ import { linesMax } from './parse_text.ts';
 import type { Steps } from './steps.ts';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+/** Pushgateway's text format shows such a family as a histogram too. */
+const gaugeHistogramType = 5;
 /** A metric is decoded without a pause. */
 const metricBytesMax = 256 * 1024;
 
@@ -30,7 +32,7 @@ export function* parseProtobuf(body: Buffer): Steps<ParsedFamily[]> {
       const family = fromBinary(MetricFamilySchema, reader.bytes());
       count += 1 + family.metric.length;
       if (count > linesMax) throw new Error(`more than ${linesMax} metrics`);
-      const type = metricTypes[family.type];
+      const type = family.type === gaugeHistogramType ? 'histogram' : metricTypes[family.type];
       if (type === undefined)
         throw new Error(`${quoteGo(family.name)} has the unsupported type ${family.type}`);
       const help = Object.hasOwn(family, 'help') ? family.help : undefined;

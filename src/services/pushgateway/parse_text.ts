@@ -91,7 +91,7 @@ function readComment(line: TextLine, families: Families): void {
   } else {
     if (family.type !== undefined) line.fail(`${repeated}, or TYPE reported after samples`);
     family.type =
-      metricTypes.find((type) => type === text.toLowerCase()) ??
+      metricTypes.find((type) => type === text.toLowerCase().replaceAll('\\', '')) ??
       line.fail(`unknown metric type ${quoteGo(text)}`);
   }
 }

@@ -54,11 +54,18 @@ export class TextLine {
   }
 
   metricName(): string {
-    return this.take('"') ? this.quoted('metric name') : this.#match(/[a-zA-Z_:][\w:]*/y);
+    return this.#name(/[a-zA-Z_:][\w:]*/y, 'metric name');
   }
 
   labelName(): string {
-    return this.take('"') ? this.quoted('label name') : this.#match(/[a-zA-Z_]\w*/y);
+    return this.#name(/[a-zA-Z_]\w*/y, 'label name');
+  }
+
+  /** As in Pushgateway, a name can begin without quotes and end in them, such as `app_"a.b"`. */
+  #name(unquoted: RegExp, what: string): string {
+    this.skipBlanks();
+    const start = this.#match(unquoted);
+    return this.#match(/"/y) === '' ? start : start + this.quoted(what);
   }
 
   /** Reads from after the opening quote. */
