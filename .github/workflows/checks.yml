@@ -65,7 +65,9 @@ jobs:
           repository: prometheus/alertmanager
           ref: 68fb2d5759b3a92c0bb2a1a13d4ef7ff5b06256d
           path: .cache/alertmanager
-          sparse-checkout: config/testdata
+          sparse-checkout: |
+            api/v2
+            config/testdata
       - uses: actions/checkout@v6
         with:
           repository: prometheus-operator/kube-prometheus

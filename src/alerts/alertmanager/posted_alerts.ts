@@ -1,6 +1,6 @@
 /** Reports of alerts as they are posted (`POST /api/v2/alerts`): validated, with times filled in. */
 import { rememberLast } from '../../lib/base/index.ts';
-import { isValidLabelName, Labels, parseRfc3339 } from '../../lib/model/index.ts';
+import { isValidLabelName, Labels, parseDateTime } from '../../lib/model/index.ts';
 import type { StoredAlert } from './alert.ts';
 import { BadAlertError } from './errors.ts';
 import { fingerprint } from './fingerprint.ts';
@@ -21,17 +21,23 @@ export function textRecord(value: unknown, what: string): [string, string][] {
   return Object.entries(value).map(([name, text]) => {
     if (typeof text !== 'string')
       throw new BadAlertError(`${what}: value of ${JSON.stringify(name)} must be a string`);
+    // A rule's template can cut a surrogate pair. The API shows U+FFFD, so that is what a silence will name.
+    return [name, text.toWellFormed()];
+  });
+}
+
+function withValidNames(pairs: [string, string][]): [string, string][] {
+  for (const [name] of pairs) {
     if (!isValidLabelName(name))
       throw new BadAlertError(`invalid label set: invalid name ${JSON.stringify(name)}`);
-    return [name, text];
-  });
+  }
+  return pairs;
 }
 
 /** undefined for an absent time and for Go's zero time. */
 export function parseTime(value: unknown, what: string): number | undefined {
   if (value === undefined || value === null || value === '') return undefined;
-  // Lowercase letters and a space separator are accepted too.
-  const timeMs = typeof value === 'string' ? parseRfc3339(value.toUpperCase().replace(' ', 'T')) : undefined;
+  const timeMs = typeof value === 'string' ? parseDateTime(value) : undefined;
   if (timeMs === undefined) throw new BadAlertError(`${what} must be an RFC 3339 time`);
   return new Date(timeMs).getUTCFullYear() <= 1 ? undefined : timeMs;
 }
@@ -48,7 +54,9 @@ function parseAlert(
 ): StoredAlert {
   if (typeof value !== 'object' || value === null) throw new BadAlertError('an alert must be an object');
   const posted = value as Readonly<Record<string, unknown>>;
-  const labels = Labels.fromPairs(textRecord(posted['labels'], 'labels'));
+  const labels = Labels.fromPairs(
+    withValidNames(textRecord(posted['labels'], 'labels').filter(([, text]) => text !== '')),
+  );
   if (labels.size === 0) throw new BadAlertError('at least one label pair required');
   let givenEndMs = parseEnd(posted['endsAt']);
   // Nodes follow a step of the clock at different moments, so a rule's node may be far behind this one.
@@ -60,7 +68,7 @@ function parseAlert(
   return {
     fingerprint: fingerprint(labels),
     labels,
-    annotations: Object.fromEntries(textRecord(posted['annotations'], 'annotations')),
+    annotations: Object.fromEntries(withValidNames(textRecord(posted['annotations'], 'annotations'))),
     startsAtMs,
     endsAtMs,
     updatedAtMs: nowMs,

@@ -13,7 +13,7 @@ function textField(body: Readonly<Record<string, unknown>>, name: string, requir
 function parseMatcher(value: unknown): SilenceMatcher {
   if (typeof value !== 'object' || value === null) throw new BadSilenceError('a matcher must be an object');
   const matcher = value as Readonly<Record<string, unknown>>;
-  const { isRegex, isEqual = true } = matcher;
+  const [isRegex, isEqual] = [matcher['isRegex'], matcher['isEqual'] ?? true];
   if (typeof isRegex !== 'boolean') throw new BadSilenceError('isRegex of a matcher must be a boolean');
   if (typeof isEqual !== 'boolean') throw new BadSilenceError('isEqual of a matcher must be a boolean');
   return {
@@ -24,10 +24,10 @@ function parseMatcher(value: unknown): SilenceMatcher {
   };
 }
 
+/** An empty time and Go's zero time are in the past, so a silence with such a start begins now. */
 function time(body: Readonly<Record<string, unknown>>, name: string): number {
-  const timeMs = parseTime(body[name], name);
-  if (timeMs === undefined) throw new BadSilenceError(`${name} is required`);
-  return timeMs;
+  if (typeof body[name] !== 'string') throw new BadSilenceError(`${name} is required`);
+  return parseTime(body[name], name) ?? 0;
 }
 
 function parseAcknowledged(value: unknown): Pick<SilenceRequest, 'acknowledges'> {

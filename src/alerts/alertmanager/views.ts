@@ -46,15 +46,14 @@ export interface AlertGroupView {
   readonly alerts: readonly GettableAlert[];
   readonly labels: Readonly<Record<string, string>>;
   readonly receiver: { readonly name: string };
-  /** Absent if the route has no labels. */
-  readonly routeLabels?: Readonly<Record<string, string>>;
+  readonly routeLabels: Readonly<Record<string, string>>;
 }
 
 export interface GettableSilence {
   readonly id: string;
   readonly status: { readonly state: SilenceState };
   readonly updatedAt: string;
-  readonly annotations?: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
   readonly acknowledges?: { readonly fingerprint: string; readonly startsAt: string };
   readonly comment: string;
   readonly createdBy: string;
@@ -174,7 +173,12 @@ export async function alertGroupsView(
       }
     }
     if (alerts.length > 0)
-      views.set(group, { alerts, labels: group.labels.toRecord(), receiver: { name: receiver } });
+      views.set(group, {
+        alerts,
+        labels: group.labels.toRecord(),
+        receiver: { name: receiver },
+        routeLabels: {},
+      });
   }
   const signal = AbortSignal.timeout(expansionDeadlineMs);
   let templates: NotificationTemplates | undefined;
@@ -209,7 +213,7 @@ export function silenceView(silence: Silence, nowMs: number): GettableSilence {
     id: silence.id,
     status: { state: silenceState(silence, nowMs) },
     updatedAt: isoTime(silence.updatedAtMs),
-    ...(Object.keys(silence.annotations ?? {}).length > 0 ? { annotations: { ...silence.annotations } } : {}),
+    annotations: silence.annotations ?? {},
     ...(acknowledges && {
       acknowledges: { fingerprint: acknowledges.fingerprint, startsAt: isoTime(acknowledges.startsAtMs) },
     }),

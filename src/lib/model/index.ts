@@ -176,6 +176,7 @@ export {
 export {
   formatGoTime,
   formatTimestamp,
+  parseDateTime,
   parseRfc3339,
   parseSecondsOrDuration,
   parseTimestamp,

@@ -2,6 +2,7 @@
 
 import type { AlertService } from '../../actors/index.ts';
 import {
+  type AlertGroupView,
   type AlertmanagerConfig,
   asCanary,
   BadSilenceError,
@@ -16,10 +17,10 @@ import {
   silenceView,
   statusView,
 } from '../../alerts/alertmanager/index.ts';
-import type { AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
+import type { AlertsViewKind, AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
-import { type Clock, CodedError } from '../../lib/base/index.ts';
-import { isSubscope, Labels, type SeriesScope } from '../../lib/model/index.ts';
+import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
+import { isSubscope, Labels, type Matcher, matchesAll, type SeriesScope } from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
 import { started } from '../routes/node_api.ts';
 import { alertmanagerVersion, version } from '../version.ts';
@@ -81,9 +82,17 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     });
   }
 
-  async receivers(matchers: readonly string[]): Promise<unknown> {
-    if (matchers.length > 0) throw new CodedError('not_supported', 'receiver_matchers is not supported');
-    return receiversView(this.#config);
+  async receivers(matchers: readonly string[]): Promise<readonly { readonly name: string }[]> {
+    const wanted = parseReceiverMatchers(matchers);
+    return receiversView(this.#config).filter(({ labels }) => matchesAll(wanted, Labels.fromRecord(labels)));
+  }
+
+  /** Applies `receiver_matchers` to the leader's view. */
+  async #view(what: AlertsViewKind, query: AlertsQuery): Promise<unknown> {
+    const view = (): Promise<unknown> => this.#parts.alerts.view(what, viewQuery(query));
+    if (query.receiverMatchers.length === 0) return view();
+    const names = new Set((await this.receivers(query.receiverMatchers)).map(({ name }) => name));
+    return ((await view()) as ViewItem[]).filter((item) => receiversOf(item).some((name) => names.has(name)));
   }
 
   receiversWithin(scope: SeriesScope): ReadonlySet<string> {
@@ -92,15 +101,15 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async alerts(query: AlertsQuery): Promise<unknown> {
-    return this.#parts.alerts.view('alerts', viewQuery(query));
+    return this.#view('alerts', query);
   }
 
   async alertGroups(query: AlertsQuery): Promise<unknown> {
-    return this.#parts.alerts.view('groups', viewQuery(query));
+    return this.#view('groups', query);
   }
 
   async alertDelivery(query: AlertsQuery): Promise<unknown> {
-    return this.#parts.alerts.view('delivery', viewQuery(query));
+    return this.#view('delivery', query);
   }
 
   async catchUp(copy: 'silences' | 'notifications'): Promise<void> {
@@ -171,10 +180,28 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 }
 
-/** Throws CodedError `not_supported`, and `bad_matcher` on a filter that is no matcher. */
-function viewQuery({ receiver, receiverMatchers, filter, ...states }: AlertsQuery): AlertsViewQuery {
-  if (receiverMatchers.length > 0)
-    throw new CodedError('not_supported', 'receiver_matchers is not supported');
+type ViewItem =
+  | GettableAlert
+  | AlertGroupView
+  | { readonly deliveries: readonly { readonly receiver: string }[] };
+
+function receiversOf(item: ViewItem): string[] {
+  if ('deliveries' in item) return item.deliveries.map(({ receiver }) => receiver);
+  return ('receiver' in item ? [item.receiver] : item.receivers).map(({ name }) => name);
+}
+
+/** Throws CodedError `bad_matcher`. */
+function parseReceiverMatchers(texts: readonly string[]): Matcher[] {
+  try {
+    return compileMatchers(texts.map(parseMatcher));
+  } catch (cause) {
+    const message = `failed to parse receiver_matchers param: ${errorText(cause)}`;
+    throw new CodedError('bad_matcher', message, { cause });
+  }
+}
+
+/** Throws CodedError `bad_matcher` on a filter that is no matcher. */
+function viewQuery({ receiver, receiverMatchers: _, filter, ...states }: AlertsQuery): AlertsViewQuery {
   return { ...states, receiver: receiver ?? '', filter: filter.map(parseFilter) };
 }
 

@@ -5,6 +5,7 @@ import { DurationError } from '../errors.ts';
 import {
   formatGoTime,
   formatTimestamp,
+  parseDateTime,
   parseSecondsOrDuration,
   parseTimestamp,
   TimestampError,
@@ -92,4 +93,32 @@ test("Go's times have the fractional digits they need, and a zero time for none"
   assert.equal(formatGoTime(0), '1970-01-01T00:00:00Z');
   assert.equal(formatGoTime(1_200), '1970-01-01T00:00:01.2Z');
   assert.equal(formatGoTime(10_010), '1970-01-01T00:00:10.01Z');
+});
+
+test("Alertmanager's times need no zone, seconds or time of day, but must exist", () => {
+  const date = fc.date({ min: new Date('0000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
+  fc.assert(
+    fc.property(date, (given) => {
+      const [text, timeMs] = [given.toISOString(), given.getTime()];
+      assert.equal(parseDateTime(text), timeMs);
+      assert.equal(parseDateTime(text.replace('T', ' ').replace('Z', '999')), timeMs);
+      assert.equal(parseDateTime(text.replace('Z', '+0230')), timeMs - 150 * 60_000);
+      assert.equal(parseDateTime(`${text.slice(0, 16)}Z`), given.setUTCSeconds(0, 0));
+      assert.equal(parseDateTime(text.slice(0, 10)), given.setUTCHours(0, 0));
+    }),
+  );
+  for (const text of [
+    '',
+    '2027-02-29',
+    '2027-13-01',
+    '2027-01-00',
+    '2027-01-04T24:00',
+    '2027-01-04T18',
+    '1799094000',
+  ])
+    assert.equal(parseDateTime(text), undefined, text);
+});
+
+test('the hour of a time parameter can have one digit, as in Go', () => {
+  assert.equal(parseTimestamp('2027-01-04T8:19:00Z'), Date.parse('2027-01-04T08:19:00Z'));
 });

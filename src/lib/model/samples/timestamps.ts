@@ -34,7 +34,8 @@ export function parseTimestamp(text: string): number {
   }
   const extreme = extremes.get(text);
   if (extreme !== undefined) return extreme;
-  const timeMs = parseRfc3339(text);
+  // Go reads an hour of one digit too.
+  const timeMs = parseRfc3339(text.replace(/T(?=\d:)/, 'T0'));
   if (timeMs === undefined) throw new TimestampError(text);
   return timeMs;
 }
@@ -47,7 +48,46 @@ export function parseRfc3339(text: string): number | undefined {
   if (Number.isNaN(timeMs) || new Date(Date.parse(`${whole}Z`)).toISOString().slice(0, 19) !== whole) {
     return undefined;
   }
-  return timeMs + Math.floor(Number(`0.${fraction || '0'}`) * 1000);
+  return timeMs + Number(fraction.slice(0, 3).padEnd(3, '0'));
+}
+
+const dateTime =
+  /^(\d{4})-(\d\d)-(\d\d)(?:(?:T| +)([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,3})\d*)?)?(?:Z|([+-])([01]\d|2[0-4]):?([0-5]\d|60))?)?$/i;
+/** Go's clients cannot decode a year of five digits. */
+const lastDateTimeMs = Date.parse('9999-12-31T23:59:59.999Z');
+
+/**
+ * Milliseconds of a time in Alertmanager's API, or undefined. Beyond RFC 3339, it can have a space for the `T` and an
+ * offset without a colon, and can lack the seconds or the time of day. A time without a zone is UTC.
+ */
+export function parseDateTime(text: string): number | undefined {
+  const found = dateTime.exec(text);
+  if (found === null) return undefined;
+  const [
+    ,
+    year,
+    month,
+    day,
+    hour = 0,
+    minute = 0,
+    second = 0,
+    fraction = '',
+    sign,
+    zoneHours = 0,
+    zoneMinutes = 0,
+  ] = found;
+  const date = new Date(0);
+  date.setUTCFullYear(Number(year), Number(month) - 1, Number(day));
+  // February 30th has rolled over into March.
+  if (date.getUTCMonth() !== Number(month) - 1) return undefined;
+  const localMs = date.setUTCHours(
+    Number(hour),
+    Number(minute),
+    Number(second),
+    Number(fraction.padEnd(3, '0')),
+  );
+  const offsetMs = (Number(zoneHours) * 60 + Number(zoneMinutes)) * (sign === '-' ? -60_000 : 60_000);
+  return Math.min(localMs - offsetMs, lastDateTimeMs);
 }
 
 /** Seconds with three decimals, or none where they would be zero: "1700000000.050", "-3". A JSON number. */

@@ -22,7 +22,7 @@ const query = {} as AlertsQuery;
 const newest = { limit: 10 } as NotificationsQuery;
 
 test('route labels and errors do not reveal the other alerts of a shared group', async () => {
-  assert.deepEqual(await shop.alertGroups(query), [{ alerts: [listed] }]);
+  assert.deepEqual(await shop.alertGroups(query), [{ alerts: [listed], routeLabels: {} }]);
   const delivery = JSON.stringify(await shop.alertDelivery(query));
   assert.match(delivery, /The last attempt failed: the reason is shown only/);
   const history = JSON.stringify(await shop.notifications(newest));

@@ -150,7 +150,7 @@ function scopedAlerts(
     alerts: async (query) => visible(await all.alerts(query)),
     // Route labels are templates over all alerts of the group.
     alertGroups: async (query) =>
-      withVisible(await all.alertGroups(query)).map(({ routeLabels: _, ...group }) => group),
+      withVisible(await all.alertGroups(query)).map((group) => ({ ...group, routeLabels: {} })),
     alertDelivery: async (query) =>
       visible<WithDeliveries>(await all.alertDelivery(query)).map((alert) => ({
         ...alert,

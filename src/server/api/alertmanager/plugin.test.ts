@@ -160,6 +160,42 @@ test('alerts are passed on unchanged, and null counts as an empty list', async (
   assert.deepEqual(server.posted, alerts);
 });
 
+const readAlerts: [string, object][] = [
+  [
+    '{"labels":{"a":"b","c":null},"annotations":{"d":null}}',
+    { labels: { a: 'b', c: '' }, annotations: { d: '' } },
+  ],
+  ['{"Labels":{"a":"\\ud83d"},"generatorUrl":"/x"}', { labels: { a: '\ufffd' }, generatorURL: '/x' }],
+  ['{"labels":{"a":"b"},"labels":{"c":"d"}}', { labels: { a: 'b', c: 'd' } }],
+  // Alertmanager refuses the rest, but 0.9.0 ignored the keys.
+  ...[
+    { generatorUrl: 'no URL' },
+    { Annotations: 1 },
+    { Annotations: { '': 'x' } },
+    { Labels: null },
+    { StartsAt: 'soon' },
+    { StartsAt: '2999-01-01' },
+    { startsAt: '2020-01-02T00:00:00Z', EndsAt: '2020-01-01T00:00:00Z' },
+  ].map((more): [string, object] => {
+    const alert = { labels: { a: 'b' }, ...more };
+    return [JSON.stringify(alert), alert];
+  }),
+];
+for (const [alert, expected] of readAlerts) {
+  test(`the alert ${alert} is accepted, also with a stray character after the list`, async () => {
+    const server = await alertmanagerServer();
+    assert.equal(await post(server, '/api/v2/alerts', `[${alert}]'`), '200 ');
+    assert.deepEqual(server.posted, [expected]);
+  });
+}
+
+test('a silence that is valid only without its misspelled keys is accepted, as in 0.9.0', async () => {
+  for (const more of [{ ID: silenceId }, { Comment: 1 }]) {
+    const body = JSON.stringify({ ...silence, ...more });
+    assert.match(await post(await alertmanagerServer(), '/api/v2/silences', body), /^200 /);
+  }
+});
+
 const unreadable = (reason: string): string =>
   `400 {"code":400,"message":"parsing alerts body from \\"\\" failed, because ${reason}"}`;
 const refusedAlerts: [string, string][] = [
@@ -186,7 +222,7 @@ for (const [body, expected] of refusedAlerts) {
 test('malformed and oversized bodies are refused, and the server keeps running', async () => {
   const server = await alertmanagerServer();
   const url = '/api/v2/alerts';
-  const bodies = ['[', '['.repeat(1_000_000), '[{"labels":{"a":"b"}}] x', '"\\ud800', '\0'];
+  const bodies = ['[', '['.repeat(1_000_000), '"\\ud800', '\0'];
   for (const body of bodies) assert.match(await post(server, url, body), /^400 \{"code":400/);
   const tooLarge = await post(server, url, ' '.repeat(32 * 1024 * 1024 + 1));
   assert.equal(tooLarge, '413 {"code":413,"message":"Request body is too large"}');

@@ -33,7 +33,8 @@ const badRequestCodes: ReadonlySet<string> = new Set([
   'bad_silence',
 ]);
 
-function statusFor(error: unknown): number {
+export function statusFor(error: unknown): number {
+  if (error instanceof SchemaError) return error.status;
   if (!(error instanceof CodedError)) return 500;
   if (error.code === 'not_supported') return 501;
   if (error.code === 'silence_not_found') return 404;

@@ -147,3 +147,50 @@ test('silences, filters, limits and invalid alerts behave as in Alertmanager', {
   const [real, ours] = await Promise.all([results(context, 'real'), results(context, 'ours')]);
   assert.deepEqual(ours, real);
 });
+
+const labeledReceivers = `route:
+  receiver: plain
+  group_by: [id]
+  routes: [{receiver: shop, matchers: ['id=~"1|2"'], continue: true}, {receiver: bank, matchers: [id=2]}]
+receivers: [{name: plain}, {name: shop, labels: {owner: shop, tier: '1'}}, {name: bank, labels: {owner: bank}}]`;
+const receiverQueries = [
+  ...['owner=shop', 'owner="bank"', 'owner!=shop', 'owner=~"b.*"', 'owner!~"b.*"', 'owner=""', 'owner!=""'],
+  ...['name=plain', 'owner=none', 'owner=~"("', '{', '', 'owner=bank&receiver=shop'],
+  ...['owner=shop&receiver_matchers=tier=1', 'owner=bank&receiver_matchers=tier=1'],
+];
+
+async function selectedByReceiver(context: Cleanup, kind: 'real' | 'ours'): Promise<string[]> {
+  const side = await startSide(context, kind, () => ({ 'alertmanager.yml': labeledReceivers }));
+  await side.api(
+    'alerts',
+    ['1', '2', '3'].map((id) => ({ labels: { id } })),
+  );
+  await until(
+    'the alerts are grouped',
+    async () => (await read<unknown[]>(side, 'alerts/groups')).length === 4,
+  );
+  const selected = [];
+  for (const path of ['receivers', 'alerts', 'alerts/groups']) {
+    for (const query of receiverQueries) {
+      const found = await read<string | Partial<AlertGroupView>[]>(
+        side,
+        `${path}?receiver_matchers=${query}`,
+      );
+      const shown =
+        typeof found === 'string'
+          ? found.split(':')[0]
+          : found.map(({ labels, receiver }) => [labels?.['id'] ?? labels?.['name'], receiver?.name]);
+      selected.push(`${path} ${query}: ${shown}`);
+    }
+  }
+  return selected;
+}
+
+test('receiver_matchers selects as in Alertmanager', { skip: skipWithoutPeers }, async (context) => {
+  const [real, ours] = await Promise.all([
+    selectedByReceiver(context, 'real'),
+    selectedByReceiver(context, 'ours'),
+  ]);
+  assert.ok(real.includes('alerts owner="bank": 2,'), real.join('\n'));
+  assert.deepEqual(ours, real);
+});

@@ -7,7 +7,7 @@ import { startReal } from '../programs.ts';
 
 export interface Side {
   readonly metricsUrl: string;
-  /** Calls `/api/v2/<path>`; with a body, by POST. */
+  /** Calls `/api/v2/<path>`; with a body, by POST. A Buffer is sent as it is. */
   api(path: string, body?: unknown): Promise<Response>;
   log(): string;
 }
@@ -55,7 +55,11 @@ export async function startSide(
         `${base}/${path}`,
         body === undefined
           ? {}
-          : { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) },
+          : {
+              method: 'POST',
+              headers: { 'content-type': 'application/json' },
+              body: Buffer.isBuffer(body) ? new Uint8Array(body) : JSON.stringify(body),
+            },
       ),
   };
 }
