@@ -7,7 +7,7 @@ import {
   type KeyedEntry,
   spaceLimits,
 } from '../../cluster/index.ts';
-import { type Problem, wellFormedJson } from '../../lib/base/index.ts';
+import type { Problem } from '../../lib/base/index.ts';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -21,9 +21,8 @@ export function putJson(space: EntrySpace, key: string, value: unknown, expiresA
   };
 }
 
-/** Releases before 0.10.0 stored half surrogate pairs. */
 export function readJson<T>({ payload }: KeyedEntry): T {
-  return JSON.parse(wellFormedJson(decoder.decode(payload))) as T;
+  return JSON.parse(decoder.decode(payload)) as T;
 }
 
 /** Warns before entries are evicted. */
