@@ -11,7 +11,7 @@ const ofFailingReceiver = [
   'notify attempt failed, will retry later',
   'notification failed',
 ];
-const ofSeriesLimit = ['series_refused', 'rules_lack_data', 'Samples were refused by a limit'];
+const ofRefusals = ['series_refused', 'Samples were refused by a limit'];
 
 export class Complaints {
   readonly #fleet: Fleet;
@@ -51,6 +51,10 @@ export class Complaints {
     // The nodes of a test have no secret.
     if (kind === 'cluster_unauthenticated' || day.events.some(({ atMs }) => atMs <= nowMs)) return true;
     if (ofFailingReceiver.includes(kind)) return day.receiverOutages.some(({ fromMs }) => fromMs <= nowMs);
-    return ofSeriesLimit.includes(kind) && day.jobs.some(({ seriesMax }) => seriesMax !== undefined);
+    const hasLimitedJob = day.jobs.some(({ seriesMax }) => seriesMax !== undefined);
+    if (kind === 'rules_lack_data') return hasLimitedJob;
+    return (
+      ofRefusals.includes(kind) && (hasLimitedJob || day.jobs.some(({ neighbourSeries }) => neighbourSeries))
+    );
   }
 }

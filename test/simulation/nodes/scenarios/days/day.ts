@@ -41,6 +41,9 @@ export interface Source {
   readonly outages: readonly Span[];
 }
 
+/** `max_series` for each tenant. */
+export const tenantSeriesMax = 100;
+
 export interface Job {
   readonly name: string;
   readonly kind: 'static' | 'discovered' | 'pushed';
@@ -49,6 +52,8 @@ export interface Job {
   readonly sources: readonly Source[];
   /** `max_series` for the job's `level`. */
   readonly seriesMax?: number;
+  /** The job's senders belong to the tenant `quiet`. The tenant `loud` sends this many series of the same metric and job. */
+  readonly neighbourSeries?: number;
 }
 
 export interface Route {
@@ -89,11 +94,11 @@ export interface ReceiverOutage extends Span {
 }
 
 export interface NodeEvent {
-  /** A killed node stays down. */
-  readonly kind: 'restart' | 'kill' | 'join';
+  /** A killed node stays down. One that `crashes` is killed and started again until the day is nearly over. */
+  readonly kind: 'restart' | 'kill' | 'join' | 'crashes';
   readonly atMs: number;
   readonly node: number;
-  /** How long a restarted node is down. */
+  /** How long a restarted or crashed node is down. */
   readonly downMs: number;
 }
 
@@ -109,6 +114,22 @@ export interface Day {
   /** Of the receiver `failing`. */
   readonly receiverOutages: readonly ReceiverOutage[];
   readonly events: readonly NodeEvent[];
+}
+
+/**
+ * Between two crashes, every group has an evaluation with complete data. A rule that had none for five minutes would evaluate
+ * incomplete data, and might then page wrongly.
+ */
+const upBetweenCrashesMs = 40 * secondMs;
+
+/** When the event's node is killed. */
+export function killTimes(
+  { kind, atMs, downMs }: NodeEvent,
+  { durationMs }: Pick<Day, 'durationMs'>,
+): number[] {
+  if (kind !== 'crashes') return kind === 'kill' ? [atMs] : [];
+  const cycleMs = downMs + upBetweenCrashesMs;
+  return Array.from({ length: Math.floor((durationMs - atMs) / cycleMs) }, (_, i) => atMs + i * cycleMs);
 }
 
 export const thresholdAt = ({ raisedMs }: Rule, timeMs: number): number =>

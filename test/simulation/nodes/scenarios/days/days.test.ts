@@ -42,3 +42,6 @@ test('an alert that is pending when its only replica is lost continues after the
     features: ['rollout', 'sender', 'edits', 'failingReceiver'],
     disturbances: ['kill'],
   }));
+
+test("a tenant at its limit changes no evaluation of another tenant's rules", () =>
+  assertAsReference({ seed: 1, minutes: 3, nodes: 1, copies: 1, features: [], disturbances: ['tenants'] }));

@@ -3,6 +3,7 @@ import {
   type Day,
   type Group,
   isWithin,
+  killTimes,
   lookbackMs,
   minuteMs,
   type Rule,
@@ -22,18 +23,23 @@ export interface Delay extends Span {
   readonly delayMs: number;
   readonly isForResolutions?: boolean;
   /** When the rule's query may fail, because a shard's only replica is down. */
-  readonly hold?: Span;
+  readonly holds?: readonly Span[];
 }
 
 /** The delays that the day's disturbances can cause in the state of a rule's alerts. */
-export function stateDelays({ events, copies, jobs }: Day, { intervalMs }: Group, rule: Rule): Delay[] {
-  const delays: Delay[] = events.map(({ kind, atMs, downMs }) => {
+export function stateDelays(day: Day, { intervalMs }: Group, rule: Rule): Delay[] {
+  const { events, copies, jobs } = day;
+  const delays: Delay[] = events.map((event) => {
+    const { kind, atMs, downMs } = event;
     const lacksData = copies === 1 && kind !== 'join';
+    // All crashes together may delay an alert only as much as one.
     const delayMs = failoverMs + (lacksData ? missingDataMs : 0) + intervalMs;
-    // Shards move again when a restarted node is back. A `for` that began late also ends late.
-    const lastsMs = (kind === 'restart' ? downMs : 0) + delayMs + rule.forMs + rule.keepFiringForMs;
-    const hold = { fromMs: atMs, toMs: atMs + delayMs };
-    return { fromMs: atMs, toMs: atMs + lastsMs, delayMs, ...(lacksData && { hold }) };
+    const starts = kind === 'crashes' ? killTimes(event, day) : [atMs];
+    // Shards move again when a node is back. A `for` that began late also ends late.
+    const returnMs = (starts.at(-1) ?? atMs) + (kind === 'restart' || kind === 'crashes' ? downMs : 0);
+    const toMs = returnMs + delayMs + rule.forMs + rule.keepFiringForMs;
+    const holds = starts.map((fromMs) => ({ fromMs, toMs: fromMs + delayMs }));
+    return { fromMs: atMs, toMs, delayMs, ...(lacksData && { holds }) };
   });
   if (jobs.some(({ name, seriesMax }) => name === rule.job && seriesMax !== undefined)) {
     const delayMs = missingDataMs + intervalMs;

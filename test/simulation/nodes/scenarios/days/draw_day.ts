@@ -31,8 +31,10 @@ export type Feature = (typeof features)[number];
 /** These make a day large. */
 export const largeFeatures: readonly Feature[] = ['storm', 'noise'];
 
-export const disturbances = ['restart', 'kill', 'join', 'limit'] as const;
+export const disturbances = ['restart', 'kill', 'join', 'crashes', 'limit', 'tenants'] as const;
 export type Disturbance = (typeof disturbances)[number];
+
+const isOfNode = (kind: Disturbance): kind is NodeEvent['kind'] => kind !== 'limit' && kind !== 'tenants';
 
 export interface DayOptions {
   readonly seed: number;
@@ -42,6 +44,8 @@ export interface DayOptions {
   readonly features: readonly Feature[];
   /** None on an ordinary day. */
   readonly disturbances: readonly Disturbance[];
+  /** Adds groups with intervals of minutes, if the day has a failover. */
+  readonly hasRareGroups?: boolean;
 }
 
 /** `isLarge` overrides the seed, which makes one day in twenty large. */
@@ -51,17 +55,19 @@ export function drawOptions(seed: number, isLarge?: boolean): DayOptions {
   const small = features.filter((feature) => !largeFeatures.includes(feature) && !chance.oneIn(3));
   const [nodes, copies] = [chance.oneOf([1, 3, 3, 3, 3, 4]), chance.oneOf([1, 2, 2])];
   // Without a second node, nothing would page while the first is down.
-  const possible = nodes === 1 ? (['join', 'limit'] as const) : disturbances;
+  const possible = nodes === 1 ? (['join', 'limit', 'tenants'] as const) : disturbances;
   const drawn = chance.oneIn(3) ? [chance.oneOf(possible)] : [];
   // A day must outlast the five minutes for which missing data can delay an alert.
-  const mayLackData = drawn.includes('limit') || (drawn.length > 0 && copies === 1);
+  const mayLackData = drawn.includes('limit') || (drawn.some(isOfNode) && copies === 1);
+  const minutes = mayLackData ? 12 : 7;
   return {
     seed,
-    minutes: mayLackData ? 12 : 7,
+    minutes: drawn.includes('crashes') ? 16 : minutes,
     nodes,
     copies,
     features: (isLarge ?? isLargeBySeed) ? [...small, large] : small,
     disturbances: drawn,
+    hasRareGroups: true,
   };
 }
 
@@ -111,11 +117,17 @@ class DayDraw {
       storm: () => this.#storm(),
       noise: () => this.#noise(),
       limit: () => this.#limited(),
+      tenants: () => this.#tenants(),
+      crashes: () => this.#longWait(),
     };
     for (const [name, add] of Object.entries(jobsOfFeatures)) {
       this.#chance = new Chance(seed, name);
       if (this.#has(name)) add();
     }
+    this.#chance = new Chance(seed, 'rare');
+    // The judge needs a group's first evaluation, which may be stored on a node that is killed.
+    if (this.#options.hasRareGroups && this.#hasFailover && !(copies === 1 && this.#has('kill')))
+      this.#rareGroups();
     const chance = new Chance(seed, 'cluster');
     this.#chance = chance;
     const workers = chance.oneOf([1, 1, 2]);
@@ -140,7 +152,7 @@ class DayDraw {
 
   /** A failover skips scrapes and evaluations, as a restart of Prometheus does, so no rule can notice a short recovery in it. */
   get #hasFailover(): boolean {
-    return this.#options.disturbances.some((kind) => kind !== 'limit');
+    return this.#options.disturbances.some(isOfNode);
   }
 
   #seconds(...choices: number[]): number {
@@ -389,14 +401,61 @@ class DayDraw {
     this.#add(job, [this.#rule('limited', 'sum', plain), this.#rule('limited', 'level', plain)]);
   }
 
+  /** Another tenant is at its limit with the same metric and job. That may not change a single evaluation of these rules. */
+  #tenants(): void {
+    const incidents = [40, 160, 310].map((from) =>
+      incidentOf({ fromMs: from * secondMs, toMs: (from + 30) * secondMs }),
+    );
+    const sources = [{ ...healthy, instance: 'quiet-0', incidents }];
+    const job = {
+      name: 'shared',
+      kind: 'pushed',
+      intervalMs: 5 * secondMs,
+      sources,
+      neighbourSeries: 7_000,
+    } as const;
+    this.#add(job, [this.#rule('shared', 'sum', { forMs: 0, addedMs: 0 }), this.#rule('shared', 'level')]);
+  }
+
+  /**
+   * A job that is scraped every minute makes the rules wait two minutes for a node that is down. Its alerts are pending
+   * through several crashes.
+   */
+  #longWait(): void {
+    const sources = times(4, (i) => ({
+      ...healthy,
+      instance: `patient-${i}`,
+      incidents: [incidentOf({ ...always, fromMs: this.#during(0.15, 0.3) })],
+    }));
+    const rule = this.#rule('patient', 'level', { forMs: 3 * minuteMs, addedMs: 0 });
+    this.#add({ name: 'patient', kind: 'static', intervalMs: minuteMs, sources }, [rule]);
+  }
+
+  /** Groups whose next evaluation comes after the five minutes of a hold. Their alerts must keep firing through any failover. */
+  #rareGroups(): void {
+    const sources = times(6, (i) => ({ ...healthy, instance: `rare-${i}`, incidents: [incidentOf(always)] }));
+    this.#jobs.push({
+      name: 'rare',
+      kind: 'static',
+      intervalMs: 15 * secondMs,
+      timeoutMs: 10 * secondMs,
+      sources,
+    });
+    // Each group has another offset, so that some evaluations fall into a failover.
+    for (const name of times(16, (i) => `rare_${i}`)) {
+      const rule = this.#rule('rare', 'level', { name, forMs: 0, keepFiringForMs: 0, addedMs: 0 });
+      this.#groups.push({ name, intervalMs: this.#seconds(120, 330), rules: [rule] });
+    }
+  }
+
   /** Each event has its own part of the day, and comes early in it. */
   #events(): NodeEvent[] {
-    const kinds = this.#options.disturbances.filter((kind) => kind !== 'limit');
+    const kinds = this.#options.disturbances.filter(isOfNode);
     return kinds.map((kind, i) => ({
       kind,
       atMs: this.#during((i + 0.15) / kinds.length, (i + 0.3) / kinds.length),
       node: this.#chance.random.below(this.#options.nodes),
-      downMs: this.#seconds(1, 10, 40),
+      downMs: kind === 'crashes' ? this.#seconds(60, 100) : this.#seconds(1, 10, 40),
     }));
   }
 }

@@ -7,6 +7,7 @@ import {
   type Job,
   type Rule,
   recentMs,
+  tenantSeriesMax,
   thresholdAt,
 } from './day.ts';
 
@@ -46,8 +47,9 @@ export function scrapeSections({ jobs }: Day, timeMs: number, addressOf: Address
   };
 }
 
-function rulesOf(rule: Rule, timeMs: number): object[] {
-  const [level, threshold] = [`level{job="${rule.job}"}`, thresholdAt(rule, timeMs)];
+function rulesOf(rule: Rule, jobs: readonly Job[], timeMs: number): object[] {
+  const tenant = jobs.find(({ name }) => name === rule.job)?.neighbourSeries ? ', tenant="quiet"' : '';
+  const [level, threshold] = [`level{job="${rule.job}"${tenant}}`, thresholdAt(rule, timeMs)];
   const expr = {
     down: `up{job="${rule.job}"} == 0`,
     level: `${level} > ${threshold}`,
@@ -67,7 +69,7 @@ function rulesOf(rule: Rule, timeMs: number): object[] {
   return [{ record: 'job:level:sum', expr: `sum by (job) (${level})` }, alert];
 }
 
-export function ruleFile({ groups }: Day, timeMs: number): string {
+export function ruleFile({ groups, jobs }: Day, timeMs: number): string {
   const groupOf = (group: Group): object => {
     const editedMs = editTimes(group).findLast((editMs) => editMs <= timeMs);
     const rules = group.rules.filter(({ addedMs }) => addedMs <= timeMs);
@@ -75,7 +77,7 @@ export function ruleFile({ groups }: Day, timeMs: number): string {
       name: group.name,
       interval: duration(group.intervalMs),
       rules: [
-        ...rules.flatMap((rule) => rulesOf(rule, timeMs)),
+        ...rules.flatMap((rule) => rulesOf(rule, jobs, timeMs)),
         { record: evaluatedMetric, expr: `vector(${editedMs})`, labels: { group: group.name } },
       ],
     };
@@ -105,5 +107,8 @@ export function policyFile({ jobs }: Day): string {
   const limits = jobs
     .filter(({ seriesMax }) => seriesMax !== undefined)
     .map(({ name, seriesMax }) => ({ match: `level{job="${name}"}`, max_series: seriesMax }));
-  return JSON.stringify(limits.length === 0 ? {} : { series_limits: limits });
+  if (!jobs.some(({ neighbourSeries }) => neighbourSeries))
+    return JSON.stringify(limits.length === 0 ? {} : { series_limits: limits });
+  const ofTenants = { match: 'level{tenant=~".+"}', per: ['tenant'], max_series: tenantSeriesMax };
+  return JSON.stringify({ tenants: { label: 'tenant' }, series_limits: [...limits, ofTenants] });
 }

@@ -52,6 +52,7 @@ export interface FleetResponse {
 const attemptsMs = 500;
 /** Prometheus' `max_samples_per_send`. */
 const samplesPerRequest = 2_000;
+const floodIntervalMs = 30_000;
 
 export class Fleet {
   readonly day: Day;
@@ -108,8 +109,24 @@ export class Fleet {
     await Promise.all(senders.map(([job, source]) => this.#send(job, source, write)));
   }
 
+  /** Runs the tenant that exceeds its limit until the day ends. It does not repeat a request that is refused. */
+  async flood(write: (body: Uint8Array) => Promise<unknown>): Promise<void> {
+    const job = this.day.jobs.find(({ neighbourSeries }) => neighbourSeries);
+    if (job === undefined) return;
+    for (let timeMs = floodIntervalMs; timeMs < this.day.durationMs; timeMs += floodIntervalMs) {
+      await this.waitUntil(timeMs);
+      const builder = new WriteBatchBuilder();
+      for (let id = 0; id < (job.neighbourSeries ?? 0); id++) {
+        const labels = Labels.fromRecord({ __name__: 'level', job: job.name, tenant: 'loud', id: `${id}` });
+        builder.add(labels, this.startMs + timeMs, 1);
+      }
+      await write(encodeRemoteWrite(builder.finish()));
+    }
+  }
+
   async #send(job: Job, source: Source, write: (body: Uint8Array) => Promise<void>): Promise<void> {
     const { instance, series, outages } = source;
+    const tenant = job.neighbourSeries ? 'quiet' : '';
     const backlog: Reading[] = [];
     const firstMs = new Chance(this.day.seed, instance).random.below(job.intervalMs);
     for (let timeMs = firstMs; timeMs < this.day.durationMs; timeMs += job.intervalMs) {
@@ -120,7 +137,13 @@ export class Fleet {
         const builder = new WriteBatchBuilder();
         for (const reading of readings)
           for (const [id, level] of reading.levels?.entries() ?? []) {
-            const labels = Labels.fromRecord({ __name__: 'level', job: job.name, instance, id: `${id}` });
+            const labels = Labels.fromRecord({
+              __name__: 'level',
+              job: job.name,
+              tenant,
+              instance,
+              id: `${id}`,
+            });
             builder.add(labels, this.startMs + reading.timeMs, level);
           }
         const sentMs = this.nowMs;

@@ -1,5 +1,14 @@
 /** Compares what a server stored and paged on a day with the reference. */
-import { type Day, editTimes, type Group, isWithin, type Job, type Rule, type Source } from './day.ts';
+import {
+  type Day,
+  editTimes,
+  type Group,
+  isWithin,
+  type Job,
+  killTimes,
+  type Rule,
+  type Source,
+} from './day.ts';
 import { type Delay, dueMs, stateDelays } from './delays.ts';
 import { discoveryIntervalMs, evaluatedMetric } from './files.ts';
 import type { Fleet, Page, Reading } from './fleet.ts';
@@ -142,7 +151,11 @@ class Judge {
   #judgeGroup(group: Group): (string | undefined)[] {
     const [series] = this.#stored(evaluatedMetric, 'group', group.name);
     const stored = new Map(series?.samples);
-    const [firstMs = Number.POSITIVE_INFINITY] = stored.keys();
+    let [firstMs = Number.POSITIVE_INFINITY] = stored.keys();
+    // With a long interval, the first evaluations may have fallen into a failover.
+    if (stored.size === 0 && group.intervalMs + applyMs > this.#exactUntilMs && this.#day.events.length > 0)
+      return [];
+    while (stored.size > 0 && firstMs - group.intervalMs >= this.#exactUntilMs) firstMs -= group.intervalMs;
     if (firstMs > group.intervalMs + applyMs)
       return [`group ${group.name}: not evaluated in its first interval`];
     const evaluations: Evaluation[] = [];
@@ -197,7 +210,7 @@ class Judge {
     if (delays.length === 0 && rule.route.receiver === 'steady')
       return this.#pagesDifference(rule, timelines, evaluations, byGroup);
     const unkept = evaluateRule({ ...rule, keepFiringForMs: 0 }, evaluations, { readings, raceMs }, seen);
-    const holds = delays.flatMap(({ hold }) => hold ?? []);
+    const holds = delays.flatMap((delay) => delay.holds ?? []);
     const held = evaluateRule(rule, evaluations, { readings, raceMs, holds }, seen);
     return (
       this.#repeatedPage(rule, byGroup) ??
@@ -256,9 +269,9 @@ class Judge {
         if (before === undefined || page.atMs - before.atMs >= route.repeatIntervalMs - pageToleranceMs)
           continue;
         // A leader that is killed while it sends cannot record the outcome. Its successor repeats the request, under the same key.
-        const wasKilled = this.#day.events.some(
-          ({ kind, atMs }) => kind === 'kill' && Math.abs(atMs - before.atMs) < pageToleranceMs,
-        );
+        const wasKilled = this.#day.events
+          .flatMap((event) => killTimes(event, this.#day))
+          .some((atMs) => Math.abs(atMs - before.atMs) < pageToleranceMs);
         if (wasKilled && page.idempotencyKey === before.idempotencyKey) continue;
         if (contentOf(page) === contentOf(before))
           return `the page at ${at(page.atMs)} repeats that at ${at(before.atMs)}: ${contentOf(page).slice(0, 200)}`;
@@ -268,7 +281,7 @@ class Judge {
 
   /**
    * The receiver learns of each incident and its end once and in time, and of nothing else. `unkept` is without
-   * `keep_firing_for`. `held` has the states that failed queries allow, which may explain a page but excuse no late one.
+   * `keep_firing_for`. `held` has the states that failed queries allow, in which a pending alert may outlast a hold.
    */
   #incidentsDifference(
     rule: Rule,
@@ -312,7 +325,8 @@ class Judge {
           // `keep_firing_for` cannot keep an alert whose condition came and went while the rule was not evaluated.
           const mayBeUnseen =
             isFiring && delays.some((one) => !one.isForResolutions && isWithin(timeMs, one));
-          const states = mayBeUnseen ? unkept : timelines;
+          // An alert that was pending through a hold may fire when its condition returns. Its resolution is due from then on.
+          const states = isFiring ? (mayBeUnseen ? unkept : timelines) : held;
           const lasts = times.every((laterMs, j) => j < i || laterMs > byMs || !mayBe(!isFiring, j, states));
           if (!lasts || byMs >= this.#endMs) continue;
           if ((changes.findLast(({ atMs }) => atMs <= byMs)?.isFiring ?? false) !== isFiring)

@@ -52,7 +52,7 @@ const totals = { scrapes: 0, states: 0, pages: 0 };
 for (let seed = first; seed < first + count; seed++) {
   const drawn = drawOptions(seed, values.size === undefined ? undefined : values.size === 'large');
   const disturbed = chosen(disturbances, drawn.disturbances);
-  const stopsNode = disturbed.includes('kill') || disturbed.includes('restart');
+  const stopsNode = disturbed.some((kind) => ['kill', 'restart', 'crashes'].includes(kind));
   const options = {
     ...drawn,
     nodes: stopsNode ? Math.max(3, drawn.nodes) : drawn.nodes,

@@ -8,7 +8,7 @@ import '../../../../../src/remote/index.ts';
 import { VirtualCluster } from '../../simulator/cluster.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
 import { Complaints, watchIntervalMs } from './complaints.ts';
-import { type Day, type NodeEvent, reloadTimes, secondMs } from './day.ts';
+import { type Day, killTimes, type NodeEvent, reloadTimes, secondMs } from './day.ts';
 import { type AddressOf, alertmanagerFile, policyFile, ruleFile, scrapeSections } from './files.ts';
 import { Fleet } from './fleet.ts';
 import { judge, type StoredSeries, storedQuery, type Verdict } from './judge.ts';
@@ -65,6 +65,7 @@ export class SimulatedDay {
       this.#reload(),
       this.#watch(),
       fleet.send((body) => this.#write(body)),
+      fleet.flood((body) => this.#post(body).catch(() => undefined)),
       ...this.#day.events.map((event) => this.#disturb(event)),
     ]);
     // The last evaluations store their results.
@@ -106,12 +107,16 @@ export class SimulatedDay {
     }
   }
 
+  #post(body: Uint8Array) {
+    const { signal } = new AbortController();
+    return this.#anyNode().receive((remote) => remote.write(body.slice(), 1, signal, {}));
+  }
+
   async #write(body: Uint8Array): Promise<void> {
     const { cluster, fleet } = this;
     while (fleet.nowMs < this.#day.durationMs + watchIntervalMs) {
       try {
-        const { signal } = new AbortController();
-        const response = await this.#anyNode().receive((remote) => remote.write(body.slice(), 1, signal, {}));
+        const response = await this.#post(body);
         if (response.status < 300) return;
         this.#complaints.add('a write fails', JSON.stringify(response));
       } catch (error) {
@@ -122,15 +127,27 @@ export class SimulatedDay {
     cluster.fault('a write is never acknowledged');
   }
 
-  async #disturb({ kind, atMs, node: index, downMs }: NodeEvent): Promise<void> {
+  async #disturb(event: NodeEvent): Promise<void> {
+    const { kind, atMs, node: index, downMs } = event;
     const { cluster } = this;
     await this.fleet.waitUntil(atMs);
     if (kind === 'kill' && this.#day.copies === 1) this.#storedBeforeLoss = await this.#readStored(atMs);
     const node = kind === 'join' ? cluster.add('node') : (cluster.nodes[index] as VirtualNode);
     cluster.note(`====== ${kind} ${node.id}`);
     if (kind === 'kill') return node.kill();
+    if (kind === 'crashes') return this.#crash(node, event);
     if (kind === 'restart') await node.stop().then(() => cluster.pause(downMs));
     await node.start();
+  }
+
+  async #crash(node: VirtualNode, event: NodeEvent): Promise<void> {
+    for (const timeMs of killTimes(event, this.#day)) {
+      await this.fleet.waitUntil(timeMs);
+      this.cluster.note(`====== ${node.id} crashes`);
+      node.kill();
+      await this.cluster.pause(event.downMs);
+      await node.start();
+    }
   }
 
   async #readStored(timeMs: number): Promise<readonly StoredSeries[]> {
