@@ -9,6 +9,7 @@ import { backlog } from './support/backlog.ts';
 import { idle } from './support/idle.ts';
 import { dashboards, scrapesAndRules } from './support/kubernetes.ts';
 import type { Load } from './support/load.ts';
+import { pods } from './support/pods.ts';
 import { restart } from './support/restart.ts';
 import { storm } from './support/storm.ts';
 import { type Build, judge, type Outcome, type Row } from './support/trial.ts';
@@ -25,6 +26,7 @@ const loads: Readonly<Record<string, () => Load>> = {
   backlog: () => backlog,
   rules: scrapesAndRules,
   dashboards,
+  millions: () => pods,
   storm: () => storm,
   restart: () => restart,
   idle: () => idle,

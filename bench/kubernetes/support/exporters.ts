@@ -16,7 +16,7 @@ interface Template {
   readonly endTick: number;
 }
 
-function familyOf({ name, kind }: Series): string {
+export function familyOf({ name, kind }: Series): string {
   const histogram = /^(.*_seconds)_(bucket|sum|count)$/.exec(name)?.[1];
   return histogram === undefined
     ? `${name} ${kind === 'counter' ? kind : 'gauge'}`

@@ -26,14 +26,14 @@ export function encodeLabels({ flat }: Labels): Uint8Array {
 }
 
 /** Encoded samples whose values are yet to be filled in. The series of a target share their times. */
-function samplesAt(firstMs: number, count: number) {
+function samplesAt(firstMs: number, count: number, stepMs: number) {
   const writer = new ProtoWriter();
   const valuesAt = Array.from({ length: count }, (_, i) => {
     const sample = writer.open(tag.sample);
     writer.varint(tag.value);
     writer.double(0);
     writer.varint(tag.time);
-    writer.int64(firstMs + i * intervalMs);
+    writer.int64(firstMs + i * stepMs);
     writer.close(sample);
     return sample + 1;
   });
@@ -42,14 +42,19 @@ function samplesAt(firstMs: number, count: number) {
 }
 
 export class Requests {
-  #samples = samplesAt(0, 0);
+  #samples = samplesAt(0, 0, 0);
   readonly #writer = new ProtoWriter(2 * requestBytes);
+  readonly #stepMs: number;
+
+  constructor(stepMs: number = intervalMs) {
+    this.#stepMs = stepMs;
+  }
 
   get isFull(): boolean {
     return this.#writer.length >= requestBytes;
   }
 
-  /** Adds `count` samples an interval apart. An undefined value is a staleness marker. */
+  /** Adds `count` samples a step apart. An undefined value is a staleness marker. */
   add(
     labels: Uint8Array,
     firstMs: number,
@@ -60,7 +65,7 @@ export class Requests {
     const series = writer.open(tag.series);
     writer.raw(labels);
     if (this.#samples.firstMs !== firstMs || this.#samples.count !== count)
-      this.#samples = samplesAt(firstMs, count);
+      this.#samples = samplesAt(firstMs, count, this.#stepMs);
     const { bytes, view, valuesAt } = this.#samples;
     for (let i = 0; i < count; i++) {
       const number = value(i);

@@ -30,7 +30,10 @@ export async function replay(
 }
 
 /** Retries after a 429, a 5xx or a broken connection, as Prometheus does. */
-export async function deliver({ url }: PeerProcess, body: Uint8Array<ArrayBuffer>): Promise<void> {
+export async function deliver(
+  { url }: Pick<PeerProcess, 'url'>,
+  body: Uint8Array<ArrayBuffer>,
+): Promise<void> {
   const signal = AbortSignal.timeout(deliveryMsMax);
   for (let waitMs = backoffMs.min; ; waitMs = Math.min(backoffMs.max, 2 * waitMs)) {
     const options = { method: 'POST', headers: remoteWriteHeaders, body, signal };
