@@ -3,7 +3,14 @@
 import { type ClusterParts, firstShardCount, shardsMax } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Problem, type Timer } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
-import { type ShardSize, type StoreLayout, shardSizesCall, splitCall } from '../../storage/shards/index.ts';
+import { workerCpuCall } from '../../services/health/index.ts';
+import {
+  type ShardSize,
+  type StoreLayout,
+  shardSizesCall,
+  splitCall,
+  workerOfShard,
+} from '../../storage/shards/index.ts';
 import { currentIdentity, writeIdentity } from './data_directory.ts';
 import { writeShardLoad } from './shard_load.ts';
 import { planStores } from './store_plan.ts';
@@ -11,6 +18,8 @@ import { planStores } from './store_plan.ts';
 const intervalMs = 60_000;
 /** Below this many series on a worker, rebalancing is not worth a restart. */
 const busySeriesMin = 500_000;
+/** A worker is busy if it has used this share of a core in each of so many intervals. A start or one query is shorter. */
+const busy = { share: 0.7, intervals: 5 } as const;
 /** Beyond these, shards spread unevenly and take long to move. */
 const shardSizeMax = { series: 500_000, bytes: 200e9 } as const;
 
@@ -31,6 +40,7 @@ export class LoadRecorder {
   readonly #deps: Deps;
   readonly #unsubscribe: () => void;
   #timer: Timer | undefined;
+  readonly #busyWorkers = new BusyWorkers();
   #problems: Problem[] = [];
   #recording: Promise<void> = Promise.resolve();
 
@@ -67,7 +77,7 @@ export class LoadRecorder {
   }
 
   async #record(): Promise<void> {
-    const { cluster, calls, dataPath } = this.#deps;
+    const { cluster, calls, dataPath, clock } = this.#deps;
     const table = cluster.shards.table();
     if (table === undefined) return;
     const sizes = await calls.here(shardSizesCall, undefined);
@@ -79,14 +89,43 @@ export class LoadRecorder {
     }
     const byShard = new Map(sizes.map(({ shard, series }) => [shard, series]));
     const series = table.shards.map((_, shard) => byShard.get(shard) ?? 0);
-    this.#problems = [...unbalancedWorkers(this.#deps, series), ...largeShards(sizes, series.length)];
+    const busyWorkers = this.#busyWorkers.next(
+      await calls.here(workerCpuCall, undefined),
+      clock.monotonicMs(),
+    );
+    this.#problems = [
+      ...unbalancedWorkers(this.#deps, series, busyWorkers),
+      ...largeShards(sizes, series.length),
+    ];
     await writeShardLoad(dataPath, series);
   }
 }
 
+export class BusyWorkers {
+  #last: { readonly cpuMs: readonly number[]; readonly atMs: number } | undefined;
+  /** By worker, for how long it has been busy without a break. */
+  #busyMs: number[] = [];
+
+  /** Takes each worker's CPU time so far, and returns the indexes of the busy workers. */
+  next(cpuMs: readonly number[], atMs: number): number[] {
+    const last = this.#last ?? { cpuMs, atMs };
+    const spanMs = atMs - last.atMs;
+    this.#last = { cpuMs, atMs };
+    this.#busyMs = cpuMs.map((ms, worker) =>
+      ms - (last.cpuMs[worker] ?? ms) >= busy.share * spanMs ? (this.#busyMs[worker] ?? 0) + spanMs : 0,
+    );
+    return this.#busyMs.flatMap((ms, worker) => (ms >= busy.intervals * intervalMs ? [worker] : []));
+  }
+}
+
+/**
+ * The ring gives a node any of the shards, so its workers are rarely equal. That is reported only once the worker with the most
+ * series is busy, because until then a restart gains nothing.
+ */
 export function unbalancedWorkers(
   { layout, workersWanted, failure }: Pick<Deps, 'layout' | 'workersWanted' | 'failure'>,
   series: readonly number[],
+  busyWorkers: readonly number[],
 ): Problem[] {
   const warning = (text: string): Problem[] => {
     const message = failure === undefined ? text : `${text}. The attempt at this start failed: ${failure}`;
@@ -101,7 +140,9 @@ export function unbalancedWorkers(
   } = plan;
   if (usable > used)
     return warning(`A restart would spread the shards over ${usable} workers instead of ${used}`);
-  return now < busySeriesMin || then >= now
+  const seriesOf = (worker: number): number =>
+    series.reduce((sum, count, shard) => sum + (workerOfShard(shard, layout) === worker ? count : 0), 0);
+  return now < busySeriesMin || then >= now || !busyWorkers.some((worker) => seriesOf(worker) === now)
     ? []
     : warning(`A restart would reduce the busiest worker from ${now} series to ${then}`);
 }

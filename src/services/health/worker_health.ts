@@ -1,6 +1,12 @@
 /** A worker's part in each round of measurements: its WAL writes, its streams, its CPU time and its failures outside. */
 import type { Clock } from '../../lib/base/index.ts';
-import { type CallHandlers, type LocalCall, localCall } from '../../lib/calls/index.ts';
+import {
+  type CallHandlers,
+  type LocalCall,
+  localCall,
+  type WorkerCall,
+  workerCall,
+} from '../../lib/calls/index.ts';
 import type {
   ClusterView,
   HostedShards,
@@ -32,6 +38,9 @@ export interface WorkerReading {
 export const measureCall: LocalCall<Round, WorkerReading> = localCall('measureHealth', {
   deadlineMs: 60_000,
 });
+
+/** The CPU time of each worker so far, in milliseconds. */
+export const workerCpuCall: WorkerCall<void, number> = workerCall('workerCpu');
 
 export const workerTrialCall: LocalCall<Trial, boolean> = localCall('tryDestinationHere', {
   deadlineMs: trialCall.deadlineMs,
@@ -68,6 +77,7 @@ export function serveWorkerHealth(use: ResourceUse, deps: Deps): void {
     links: links.round(view.live.flatMap(pathsTo), takesTurn, isShortOfCpu),
     suspects: suspectsOf(deps.outside),
   }));
+  calls.handle(workerCpuCall, () => [use.cpuMs()]);
   calls.handle(
     workerTrialCall,
     ({ kind, name }, { signal }) => deps.outside[kind]?.reaches(name, signal) ?? false,
