@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { clusterName } from '../../../kubernetes/support/cluster.ts';
 import { familyOf } from '../../../kubernetes/support/exporters.ts';
@@ -85,6 +85,7 @@ export class Fleet {
   /** Replaced pods stay here and still respond, as they do while they terminate. */
   readonly #byAddress = new Map<string, Pod>();
   readonly #bodies = new Map<Job, { readonly key: string; readonly gzip: Buffer }>();
+  readonly #sockets = new Map<Pod, Socket>();
   readonly #server = createServer({ keepAliveTimeout: 0 }, (request, response) =>
     this.#respond(request, response),
   );
@@ -163,6 +164,9 @@ export class Fleet {
   #respond(request: IncomingMessage, response: ServerResponse): void {
     const pod = this.#byAddress.get(request.socket.localAddress ?? '');
     if (pod === undefined) return void response.writeHead(404).end();
+    // A former owner keeps its idle connections for minutes, and this process may have only 20,000 files.
+    if (this.#sockets.get(pod) !== request.socket) this.#sockets.get(pod)?.end();
+    this.#sockets.set(pod, request.socket);
     const { job, scrapesMs } = pod;
     scrapesMs.push(Date.now());
     const age = this.ageAt(Date.now());

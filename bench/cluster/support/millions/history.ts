@@ -36,6 +36,13 @@ function templateOf(fleet: Fleet, first: Pod, fromMs: number): (pod: Pod) => Uin
   };
 }
 
+function* bodiesFrom(fleet: Fleet, fromMs: number): Generator<Uint8Array<ArrayBuffer>> {
+  for (const pods of Map.groupBy(fleet.pods, ({ job }) => job).values()) {
+    const bodyOf = templateOf(fleet, pods[0] as Pod, fromMs);
+    for (const pod of pods) yield bodyOf(pod);
+  }
+}
+
 /**
  * Writes three hours from the start of a two-hour range, and resolves with their end, which is up to two hours ago. The first
  * scrape then makes the same flush due in Prometheus and in Torchring, at any time of day.
@@ -44,10 +51,7 @@ export async function loadHistory(fleet: Fleet, urls: readonly string[]): Promis
   const startMs = Math.floor((Date.now() - historyMs) / blockMs) * blockMs;
   for (let fromMs = startMs; fromMs < startMs + historyMs; fromMs += windowMs) {
     progress(`history: ${(fromMs - startMs) / 60_000} of ${historyMs / 60_000} minutes are written`);
-    const bodies = (function* () {
-      for (const pods of Map.groupBy(fleet.pods, ({ job }) => job).values())
-        yield* pods.values().map(templateOf(fleet, pods[0] as Pod, fromMs));
-    })();
+    const bodies = bodiesFrom(fleet, fromMs);
     const send = async (_: unknown, connection: number): Promise<void> => {
       for (const body of bodies) await deliver({ url: urls[connection % urls.length] ?? '' }, body);
     };

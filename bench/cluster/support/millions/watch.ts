@@ -44,7 +44,7 @@ export class Watch {
       this.overLimit = server.name;
       void server.kill();
     }
-    return { cpuSeconds: this.#cpuSeconds.values().reduce((sum, seconds) => sum + seconds, 0), bytes };
+    return { cpuSeconds: [...this.#cpuSeconds.values()].reduce((sum, seconds) => sum + seconds, 0), bytes };
   }
 
   /** The cluster's problems, as its first node reports them. */
@@ -52,7 +52,7 @@ export class Watch {
     const [node] = this.#system.servers;
     if (!(node instanceof TestNode)) return [];
     return node.view(statusDeadlineMs).then(
-      ({ verdict }) => verdict.problems,
+      ({ verdict }) => verdict.problems.map(({ code, reason }) => ({ code, message: reason })),
       (error: unknown) => [{ code: 'no status', message: String(error) }],
     );
   }
