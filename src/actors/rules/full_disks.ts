@@ -1,4 +1,4 @@
-/** Pauses a worker's rules while any shard refuses samples. Its series would otherwise seem to have ended. */
+/** Holds a worker's rules while any shard refuses samples because of a full disk. The shard's series would otherwise seem to have ended. */
 import { holdMaxMs } from '../../alerts/rules/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import { type ClusterView, fullOwners } from '../../storage/shards/index.ts';
@@ -26,13 +26,14 @@ export class FullDisks {
     if (wasFull === this.#owners.length > 0) return;
     if (!wasFull) this.#sinceMs = nowMs;
     else {
-      // Scrapes need one settle time to resume, and the recording rules that read them need another.
+      // The settle time is how long it takes until every target has new samples. Alerting rules wait twice that long,
+      // because they may read recording rules, which must first have evaluated those samples.
       const untilMs = nowMs + Math.min(nowMs - this.#sinceMs, 2 * settleMs, holdMaxMs);
       this.#alertsHeldUntilMs = Math.max(this.#alertsHeldUntilMs, untilMs);
     }
   }
 
-  /** Undefined if a rule of that type may be evaluated. */
+  /** Why rules of this type are held. Undefined if they may be evaluated. */
   holdReason(type: 'alerting' | 'recording'): string | undefined {
     if (this.#owners.length > 0) return `new samples are refused by ${this.#owners.join(', ')}`;
     const isHeld = type === 'alerting' && this.#clock.monotonicMs() < this.#alertsHeldUntilMs;

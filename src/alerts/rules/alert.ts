@@ -23,9 +23,12 @@ export interface Alert {
    * resolved (if it is firing) without them. The change happens at most five minutes after this time.
    */
   heldSinceMs?: number | undefined;
-  /** Set if it fired before an outage or a jump in time. Its inputs may lack samples until this time, or until it is seen again. */
+  /**
+   * Set if the alert fired before an outage or a jump in time. Its inputs may not have been scraped again yet, so it does not
+   * resolve before this time. Cleared when a query returns the alert.
+   */
   awaitedUntilMs?: number | undefined;
-  /** It may have ended while no node evaluated its rule, so it is not sent while it is awaited. */
+  /** The alert may have ended while no node evaluated its rule, so it is not sent while `awaitedUntilMs` applies. */
   isRestored?: boolean;
   /** Found by the rule's first evaluation, so it may already have been firing in another group. */
   mayBeOlder?: true;

@@ -158,7 +158,7 @@ export class RuleGroup {
     // Each alerting rule tries again, and reports the failure.
     await this.takeOver().catch(() => undefined);
     const { sends, samplesWritten } = await this.#evaluator.evaluate(slotMs, signal);
-    // Not awaited: holds begin in failovers, when a commit may be slow.
+    // This is not awaited, because holds usually begin during a failover, when a commit may be slow.
     void this.#deps.shared.saveHolds();
     await Promise.all(sends);
     await this.#evaluator.confirmFilledSteps(slotMs, signal);

@@ -1,4 +1,7 @@
-/** Finds the alerts that may depend on refused samples or skipped scrapes, whose absence does not show that an alert has ended. */
+/**
+ * Finds the alerts that may depend on refused samples or skipped scrapes. If a query no longer returns such an alert, the
+ * cause may be the missing samples, and not the end of the incident.
+ */
 import { type Clock, forEachPaced } from '../../lib/base/index.ts';
 import {
   isStaleAt,
@@ -142,7 +145,11 @@ async function skippedSeries(
   return [...missing.values()];
 }
 
-/** The `ending` alerts for which a refused or skipped series matches a selector and conflicts with none of their labels. */
+/**
+ * Returns the `ending` alerts that may depend on a refused or skipped series. The series must match one of the rule's
+ * selectors, and agree with the alert in every label that both have. For example, a refused series with `pod="a"` delays an
+ * alert with `pod="a"` or without `pod`, but not one with `pod="b"`.
+ */
 export async function withMissingInputs(
   ending: readonly Alert[],
   evaluation: Evaluation,

@@ -24,7 +24,7 @@ const failoverLifetimeMs = 4 * 60_000;
 const dayMs = 24 * 3_600_000;
 const entryLifetimeMs = 7 * dayMs;
 
-/** The start of a rule's hold has a namespace of its own, since release 0.8.0 takes every entry of the group's for an alert. */
+/** The start of a rule's hold is saved in a namespace of its own, because every entry in the group's namespace is read as an alert. */
 const holdKey = (prefix: string): string => `hold:${prefix}`;
 
 /** What a node's rule groups need to know of the cluster. */
@@ -97,7 +97,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   #prefixes = new Map<AlertingRule, string>();
   /** The committed signatures, by key prefix and label set. */
   readonly #saved = new Map<string, Map<string, string>>();
-  /** Likewise, by the keys of holds. */
+  /** The committed signatures of the rules' holds, by their keys. */
   readonly #savedHolds = new Map<string, string | undefined>();
   /** The shard epoch for which the alerts in memory are current. */
   #epoch: number | undefined;
@@ -199,7 +199,8 @@ export class ReplicatedRuleState implements SharedGroupState {
     const updates = new Map<string, EntryUpdate>();
     for (const [{ hold }, prefix] of this.#prefixes) {
       const [key, sinceMs] = [holdKey(prefix), hold.incompleteSinceMs];
-      // Renewed while it lasts. One that a stopped cluster has left behind expires, or it would cut the next hold short.
+      // The entry is rewritten every five minutes, and expires after ten. Otherwise the entry of a cluster that was stopped
+      // during a hold would make the first hold after its start end at once.
       const signature = sinceMs === undefined ? undefined : `${sinceMs} ${Math.floor(nowMs / holdMaxMs)}`;
       if (signature === this.#savedHolds.get(key)) continue;
       this.#savedHolds.set(key, signature);

@@ -15,9 +15,9 @@ import type { Policy } from '../policy/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 
-/** The default lookback: an older sample would no longer be in results. */
+/** This is the default lookback. An older sample would not be in a query's result even if it had been stored. */
 const keptMs = 5 * 60_000;
-/** A partial entry cannot tell whether a retry succeeded, so it expires soon unless the refusals continue. */
+/** Rules cannot check whether the series of a partial entry were stored by a retry. It therefore expires sooner, unless the refusals continue. */
 const partialKeptMs = 2 * 60_000;
 /** These bound the memory, and the CPU that an explosion of series can take. Further series get a partial entry. */
 const seriesMax = 5_000;
