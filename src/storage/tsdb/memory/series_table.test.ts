@@ -27,6 +27,25 @@ test('references and lookups stay right while the table grows and slots are reus
   assert.equal(table.slotOf(-1), -1);
 });
 
+test('the hash table grows by a small part at a time, and shrinks when its series leave', () => {
+  const table = new SeriesTable(1);
+  const pairs = pairsOf(0);
+  let largestStep = 0;
+  // A single table would double to 8 MB at 699,051 series, and that of references grows at 917,504.
+  for (let number = 0; number < 750_000; number++) {
+    const before = table.heldBytes;
+    pairs[0] = number;
+    table.add(0, pairs, 1);
+    if (number > 500_000) largestStep = Math.max(largestStep, table.heldBytes - before);
+  }
+  assert.ok(largestStep < 2 ** 21, `${largestStep} bytes at once`);
+  const full = table.heldBytes;
+  for (let slot = 100; slot < 750_000; slot++) table.remove(slot);
+  assert.ok(table.heldBytes < full - 8e6);
+  for (let number = 0; number < 200; number++)
+    assert.equal(table.find(0, pairsOf(number), 1), number < 100 ? number : -1);
+});
+
 test('the reference of a series that is gone finds none of 5,000 successors in its slot', () => {
   const table = new SeriesTable(1);
   const first = table.refOf(table.add(0, pairsOf(0), 1));

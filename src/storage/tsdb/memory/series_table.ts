@@ -9,18 +9,26 @@ import { slotsMax } from './postings.ts';
 import { pageBits, pageMask, pageSeries, SeriesPage } from './series_page.ts';
 
 const refMask = 0x7fffffff;
-const slotCountMin = 1024;
+const refCountMin = 1024;
+/** The hash table has 64 parts that grow one at a time. Rehashing three million series at once holds the worker for 200 ms. */
+const partBits = 6;
+const partLengthMin = 16;
+
+/** The hash is mixed again, because its low bits are the place in the part and its high bits are kept in the entry. */
+const partOf = (hash: number): number => Math.imul(hash, 0x9e3779b1) >>> (32 - partBits);
 
 export class SeriesTable {
   readonly labelRuns: LabelRuns = new LabelRuns();
   readonly pages: SeriesPage[] = [];
   readonly #seed: number;
   /** Slot + 1 below the upper bits of the hash, which spare most probes a cache miss in another series' page; 0 is free. */
-  #slots = new Int32Array(slotCountMin);
+  readonly #parts = Array.from({ length: 1 << partBits }, () => new Int32Array(partLengthMin));
+  readonly #partSizes = new Int32Array(1 << partBits);
+  #partsBytes = (4 * partLengthMin) << partBits;
   /** Slot + 1 at the place that the low bits of a reference name; 0 is free. At most seven eighths are in use. */
-  #byRef = new Int32Array(slotCountMin);
+  #byRef = new Int32Array(refCountMin);
   /** The length of `#byRef` less one, which also covers every slot + 1. */
-  #lowMask = slotCountMin - 1;
+  #lowMask = refCountMin - 1;
   #nextRef = 0;
   #size = 0;
   #end = 0;
@@ -38,7 +46,7 @@ export class SeriesTable {
   }
 
   get heldBytes(): number {
-    const tables = this.#slots.byteLength + this.#byRef.byteLength;
+    const tables = this.#partsBytes + this.#byRef.byteLength;
     return tables + this.labelRuns.heldBytes + this.pages.length * pageSeries * pageSeriesBytes;
   }
 
@@ -79,9 +87,10 @@ export class SeriesTable {
   /** The series' slot, or -1. */
   find(shard: number, pairs: Uint32Array, count: number): number {
     const hash = this.#hash(shard, pairs, count);
-    const mask = this.#slots.length - 1;
+    const entries = this.#parts[partOf(hash)] as Int32Array;
+    const mask = entries.length - 1;
     for (let at = hash & mask; ; at = (at + 1) & mask) {
-      const entry = this.#slots[at] as number;
+      const entry = entries[at] as number;
       if (entry === 0) return -1;
       if (((entry ^ hash) & ~this.#lowMask) !== 0) continue;
       const slot = this.#slotIn(entry);
@@ -104,8 +113,7 @@ export class SeriesTable {
     page.labelsAt[i] = this.labelRuns.add(pairs, count);
     page.labelCount[i] = count;
     this.#size++;
-    if (this.#size * 3 > this.#slots.length * 2) this.#rehash(this.#slots.length * 2);
-    else this.#place(slot);
+    this.#place(slot);
     return slot;
   }
 
@@ -127,8 +135,6 @@ export class SeriesTable {
     page.ref[i] = -1;
     page.id[i] = 0;
     this.#size--;
-    if (this.#slots.length > slotCountMin && this.#size * 8 < this.#slots.length)
-      this.#rehash(this.#slots.length / 4);
   }
 
   /** Gives the slot of a series that was taken out to the next one. */
@@ -171,7 +177,8 @@ export class SeriesTable {
     this.#lowMask |= addedBit;
     for (let slot = 0; slot < this.#end; slot++)
       if (this.isLive(slot)) this.#byRef[this.refOf(slot) & this.#lowMask] = slot + 1;
-    for (let at = 0; at < this.#slots.length; at++) this.#slots[at] = (this.#slots[at] as number) & ~addedBit;
+    for (const entries of this.#parts)
+      for (let at = 0; at < entries.length; at++) entries[at] = (entries[at] as number) & ~addedBit;
   }
 
   #slotIn(entry: number): number {
@@ -187,34 +194,54 @@ export class SeriesTable {
     return hash;
   }
 
-  #homeOf(slot: number): number {
-    return (this.page(slot).hash[slot & pageMask] as number) & (this.#slots.length - 1);
+  #hashOf(slot: number): number {
+    return this.page(slot).hash[slot & pageMask] as number;
   }
 
   #place(slot: number): void {
-    const mask = this.#slots.length - 1;
-    let at = this.#homeOf(slot);
-    while (this.#slots[at] !== 0) at = (at + 1) & mask;
-    this.#slots[at] = (slot + 1) | ((this.page(slot).hash[slot & pageMask] as number) & ~this.#lowMask);
+    const part = partOf(this.#hashOf(slot));
+    const { length } = this.#parts[part] as Int32Array;
+    const size = (this.#partSizes[part] as number) + 1;
+    this.#partSizes[part] = size;
+    if (size * 3 > length * 2) this.#rehash(part, length * 2);
+    this.#put(this.#parts[part] as Int32Array, slot);
+  }
+
+  #put(entries: Int32Array, slot: number): void {
+    const hash = this.#hashOf(slot);
+    const mask = entries.length - 1;
+    let at = hash & mask;
+    while (entries[at] !== 0) at = (at + 1) & mask;
+    entries[at] = (slot + 1) | (hash & ~this.#lowMask);
   }
 
   /** Takes the slot out and moves later ones of its cluster up, so that no probe meets a gap (Knuth 6.4, R). */
   #unplace(slot: number): void {
-    const mask = this.#slots.length - 1;
-    let gap = this.#homeOf(slot);
-    while (this.#slotIn(this.#slots[gap] as number) !== slot) gap = (gap + 1) & mask;
-    for (let at = (gap + 1) & mask; this.#slots[at] !== 0; at = (at + 1) & mask) {
-      const other = this.#slots[at] as number;
-      if (((at - this.#homeOf(this.#slotIn(other))) & mask) < ((at - gap) & mask)) continue;
-      this.#slots[gap] = other;
+    const part = partOf(this.#hashOf(slot));
+    const entries = this.#parts[part] as Int32Array;
+    const mask = entries.length - 1;
+    let gap = this.#hashOf(slot) & mask;
+    while (this.#slotIn(entries[gap] as number) !== slot) gap = (gap + 1) & mask;
+    for (let at = (gap + 1) & mask; entries[at] !== 0; at = (at + 1) & mask) {
+      const other = entries[at] as number;
+      if (((at - this.#hashOf(this.#slotIn(other))) & mask) < ((at - gap) & mask)) continue;
+      entries[gap] = other;
       gap = at;
     }
-    this.#slots[gap] = 0;
+    entries[gap] = 0;
+    const size = (this.#partSizes[part] as number) - 1;
+    this.#partSizes[part] = size;
+    if (entries.length >= 4 * partLengthMin && size * 8 < entries.length)
+      this.#rehash(part, entries.length / 4);
   }
 
-  #rehash(slotCount: number): void {
-    this.#slots = new Int32Array(slotCount);
-    for (let slot = 0; slot < this.#end; slot++) if (this.isLive(slot)) this.#place(slot);
+  #rehash(part: number, length: number): void {
+    const former = this.#parts[part] as Int32Array;
+    const entries = new Int32Array(length);
+    for (let at = 0; at < former.length; at++)
+      if (former[at] !== 0) this.#put(entries, this.#slotIn(former[at] as number));
+    this.#parts[part] = entries;
+    this.#partsBytes += entries.byteLength - former.byteLength;
   }
 }
 
