@@ -18,9 +18,10 @@ import { sampleBytes } from '../sample_bytes.ts';
 import type { ChunkReader } from './chunk_reader.ts';
 import type { HeadIndex } from './head_index.ts';
 import { type HeadSamples, OutOfOrder } from './head_samples.ts';
+import { sortByLabels } from './label_sort.ts';
 import { MatchCache } from './match_cache.ts';
 import { SampleColumn } from './sample_column.ts';
-import { compareLabels, compareWithLabels } from './series_order.ts';
+import { compareWithLabels } from './series_order.ts';
 import { pageMask, SeriesExtra } from './series_page.ts';
 import { Cell } from './shard_table.ts';
 
@@ -90,8 +91,7 @@ export class HeadReader {
     if (from > toMs) return response;
     const refs = pinned?.refs;
     const appended = pinned && this.#appendedSince(pinned, toMs);
-    const slots =
-      refs === undefined ? this.matches.find(shard, matchers) : this.#inOrder(this.#slotsOf(refs));
+    const slots = refs === undefined ? this.matches.find(shard, matchers) : this.#slotsOf(refs);
     // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
     const keepsLabels = refs === undefined && this.matches.mayIntern;
@@ -158,8 +158,7 @@ export class HeadReader {
     const byEpoch = new Map<number, SeriesColumns[]>();
     const column = this.#column;
     const arena = new ColumnArena();
-    const slots =
-      refs === undefined ? this.matches.find(shard, matchers) : this.#inOrder(this.#slotsOf(refs));
+    const slots = refs === undefined ? this.matches.find(shard, matchers) : this.#slotsOf(refs);
     for (const slot of slots) {
       if (!this.#samples.hasSampleIn(slot, fromMs, to)) continue;
       this.#samples.readAll(slot, fromMs, to, OutOfOrder.both, column);
@@ -275,16 +274,13 @@ export class HeadReader {
     };
   }
 
-  #slotsOf(refs: Uint32Array): number[] {
+  /** In label order. */
+  #slotsOf(refs: Uint32Array): Uint32Array {
     const slots: number[] = [];
     for (const ref of refs) {
       const slot = this.#index.series.slotOf(ref);
       if (slot >= 0) slots.push(slot);
     }
-    return slots;
-  }
-
-  #inOrder(slots: number[]): number[] {
-    return slots.sort((a, b) => compareLabels(this.#index, a, b));
+    return sortByLabels(this.#index, slots);
   }
 }

@@ -4,6 +4,7 @@
  */
 import { labelCache, type Matcher, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
 import type { HeadIndex } from './head_index.ts';
+import { sortByLabels } from './label_sort.ts';
 import { matchAmong } from './series_match.ts';
 import { compareLabels } from './series_order.ts';
 import type { ShardState } from './shard_table.ts';
@@ -125,9 +126,7 @@ export class MatchCache {
   }
 
   #sorted(slots: number[]): Uint32Array {
-    return slots.length === 0
-      ? noSlots
-      : new Uint32Array(slots.sort((a, b) => compareLabels(this.#index, a, b)));
+    return slots.length === 0 ? noSlots : sortByLabels(this.#index, slots);
   }
 
   #namesUnknownMetric(matchers: readonly Matcher[]): boolean {

@@ -73,7 +73,8 @@ export class ShardSlicer {
     if (bounds.length === 0) return [whole];
     const divide = async (ids: Uint32Array, describe: Describe): Promise<Uint32Array[]> => {
       const lists = Array.from({ length: bounds.length + 1 }, (): number[] => []);
-      await describe(ids, (id, labels) => lists[sliceOf(labels, bounds, compare)]?.push(id));
+      const find = sliceFinder(bounds, compare);
+      await describe(ids, (id, labels) => lists[find(labels)]?.push(id));
       return lists.map((list) => new Uint32Array(list));
     };
     const ofHead = new Map<string, PinnedSeries[]>();
@@ -181,6 +182,20 @@ function boundsOf(sorted: readonly Labels[], count: number, compare: Compare): L
   const distinct = sorted.filter((one, i) => i === 0 || compare(sorted[i - 1] as Labels, one) !== 0);
   const stride = Math.ceil(distinct.length / count);
   return distinct.filter((_, i) => i > 0 && i % stride === 0);
+}
+
+/** Series that were created together often share a slice. After two in a row, that slice is tried before a search. */
+function sliceFinder(bounds: readonly Labels[], compare: Compare): (labels: Labels) => number {
+  let [last, repeats] = [0, false];
+  const isInLast = (labels: Labels): boolean =>
+    (last === 0 || compare(bounds[last - 1] as Labels, labels) <= 0) &&
+    (last === bounds.length || compare(bounds[last] as Labels, labels) > 0);
+  return (labels) => {
+    const slice = repeats && isInLast(labels) ? last : sliceOf(labels, bounds, compare);
+    repeats = slice === last;
+    last = slice;
+    return slice;
+  };
 }
 
 function sliceOf(labels: Labels, bounds: readonly Labels[], compare: Compare): number {
