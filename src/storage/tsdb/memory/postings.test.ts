@@ -24,6 +24,18 @@ test('new series take their places in a long list without a look at most of its 
   }
 });
 
+test('many new series are put in order also when they have reused slots', () => {
+  const keyOf = (slot: number): number => (slot % 5) * slotsMax + slot;
+  const list = new SlotList();
+  const added = Array.from({ length: 3_000 }, (_, i) => (i * 7) % 3_000);
+  for (const slot of added) list.add(slot, keyOf);
+  const { slots, from, to } = list.range(0, Number.POSITIVE_INFINITY, keyOf);
+  assert.deepEqual(
+    [...slots.subarray(from, to)],
+    added.toSorted((a, b) => keyOf(a) - keyOf(b)),
+  );
+});
+
 test('counting the series of some shards sorts nothing, and looks at few keys of a long list', () => {
   const random = seededRandom(2);
   const keys: number[] = [];

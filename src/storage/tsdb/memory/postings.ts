@@ -138,9 +138,7 @@ export class SlotList {
   /** Sorts what arrived since the last time and merges it in from the back. */
   #merge(keyOf: SlotKey): void {
     const slots = this.#slots;
-    const outOfOrder = new Float64Array(this.#count - this.#sorted);
-    for (let i = 0; i < outOfOrder.length; i++) outOfOrder[i] = keyOf(slots[this.#sorted + i] as number);
-    outOfOrder.sort();
+    const outOfOrder = sortedKeys(slots.subarray(this.#sorted, this.#count), keyOf, this.#tally);
     let end = this.#sorted;
     for (let i = outOfOrder.length - 1; i >= 0; i--) {
       const key = outOfOrder[i] as number;
@@ -166,6 +164,26 @@ export class SlotList {
     }
     return low;
   }
+}
+
+/** With the slots' number by shard, they are dealt to their shards. Slots that were never reused are then in order already. */
+function sortedKeys(slots: Uint32Array, keyOf: SlotKey, tally: Uint32Array | undefined): Float64Array {
+  const keys = new Float64Array(slots.length);
+  if (tally === undefined) {
+    for (let i = 0; i < keys.length; i++) keys[i] = keyOf(slots[i] as number);
+    return keys.sort();
+  }
+  const next = new Uint32Array(tally.length);
+  for (let shard = 1; shard < next.length; shard++)
+    next[shard] = (next[shard - 1] as number) + (tally[shard - 1] as number);
+  for (let i = 0; i < keys.length; i++) {
+    const key = keyOf(slots[i] as number);
+    const at = next[shardOfKey(key)] as number;
+    keys[at] = key;
+    next[shardOfKey(key)] = at + 1;
+  }
+  for (let i = 1; i < keys.length; i++) if ((keys[i] as number) < (keys[i - 1] as number)) return keys.sort();
+  return keys;
 }
 
 /** Counts the key's shard. Returns `tally`, or a larger copy of it. */

@@ -8,6 +8,6 @@ test('a matcher whose postings would take long to sort is tested on each series 
   const [slot] = ['a', 'b'].map((job) => index.create(0, Labels.fromRecord({ job })));
   const matchers = [Matcher.create('=', 'job', 'a')];
   assert.equal(index.candidateCount(0, matchers), 1);
-  index.postings.unsortedCount = () => 2_000_000;
+  index.postings.unsortedCount = () => 3_000_000;
   assert.deepEqual([index.candidateCount(0, matchers), index.match(0, matchers)], [2, [slot]]);
 });

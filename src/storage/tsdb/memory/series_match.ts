@@ -30,7 +30,7 @@ interface Candidates {
 /** Label values or series that are tested without a pause. */
 const testsPerStep = 4096;
 /** Sorting postings cannot pause. A matcher with more new series passes a quarter of its store, so testing all costs little more. */
-const sortedAtOnceMax = 1 << 20;
+const sortedAtOnceMax = 1 << 21;
 
 /** The series of the most selective matcher that is cheap to look up. `all`: the shard's series. */
 export function candidateSeries(
