@@ -2,7 +2,7 @@ export { type JobAdmission, ScrapeAdmission, type ScrapeMemory, type ScrapeTicke
 export { BodyRoom, NoRoomError } from './body.ts';
 export type { ScrapeCounts } from './collector.ts';
 export { ExpositionError, isSkipped, isUnanswered, ScrapeError, type ScrapeErrorCode } from './errors.ts';
-export { formatOpenMetricsFloat } from './exposition/number.ts';
+export { formatOpenMetricsFloat, parseFloatBytes } from './exposition/number.ts';
 export { OpenMetricsReader } from './exposition/openmetrics.ts';
 export { type ExpositionSink, type MetadataKind, plainExposition, SampleNumber } from './exposition/sink.ts';
 export { FailureLog } from './failure_log.ts';

@@ -13,6 +13,8 @@ export interface Counterparts {
 
 /** More differing labels than this make two label sets unrelated. */
 const namesMax = 3;
+/** Another value of these makes another metric or alert. */
+const identities = ['__name__', 'alertname'];
 
 /** Of the label sets that only one side has, those that have a counterpart on the other. */
 export function counterpartsOf(sides: Pair<readonly Labels[]>): Counterparts[] {
@@ -43,10 +45,12 @@ const namesOf = (all: readonly Labels[]): string[] =>
  */
 function candidatesOf(sides: Pair<readonly Labels[]>, agreed: ReadonlySet<string>): Set<string>[] {
   const [onA, onB] = [namesOf(sides[0]), namesOf(sides[1])];
-  const names = [...new Set([...onA, ...onB])].filter((name) => name !== '__name__' && name !== 'alertname');
+  const names = [...new Set([...onA, ...onB])];
   const oneSided = names.filter((name) => onA.includes(name) !== onB.includes(name));
   const together = oneSided.length > 1 && oneSided.length <= namesMax ? [new Set(oneSided)] : [];
-  const alone = names.filter((name) => oneSided.includes(name) || !agreed.has(name));
+  const alone = names.filter(
+    (name) => oneSided.includes(name) || !(agreed.has(name) || identities.includes(name)),
+  );
   return [...alone.map((name) => new Set([name])), ...together];
 }
 

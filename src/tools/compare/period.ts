@@ -20,7 +20,11 @@ const stepsMax = 60;
 const judgedStepsMin = 5;
 
 async function nowOf(server: Server): Promise<number> {
-  return (await server.get<{ result: [number, string] }>('query', { query: 'time()' })).result[0] * 1000;
+  type Point = [number, string];
+  const [first] = (await server.get<{ result: Point | [{ value: Point }] }>('query', { query: 'time()' }))
+    .result;
+  // VictoriaMetrics returns a vector where Prometheus returns a scalar.
+  return (typeof first === 'number' ? first : first.value[0]) * 1000;
 }
 
 const stepOf = (rangeMs: number, minMs: number): number =>

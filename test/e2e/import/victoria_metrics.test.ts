@@ -43,6 +43,7 @@ function history(startMs: number): Uint8Array {
     );
     batch.add(series('pod_info', { pod: `pod-${step >> 6}` }), timeMs, 1);
     batch.add(series('latency_bucket', { vmrange: '1.000e+00...1.136e+00' }), timeMs, step);
+    for (let i = 0; i < 10; i++) batch.add(series(`wide_${i % 2}`, { job: 'wide', i: String(i) }), timeMs, 1);
     batch.add(series('', { job: 'nameless' }), timeMs, step);
   }
   for (let step = 0; step < 30_000; step++) batch.add(series('dense'), startMs + dayMs + step * 1001, step);
@@ -67,11 +68,12 @@ test('a cluster gets the new samples of vmagent and the history of VictoriaMetri
 }, async (context) => {
   const work = testDirectory(context);
   const [victoria, [node]] = await Promise.all([
-    startVictoriaMetrics(context),
+    startVictoriaMetrics(context, ['-search.maxExportSeries=11']),
     startAdminCluster(context, 1, ['--cluster.shards=4', '--web.enable-remote-write-receiver']),
   ]);
   assert.ok(node);
-  const body = history((Math.floor(Date.now() / dayMs) - 5) * dayMs);
+  const startMs = (Math.floor(Date.now() / dayMs) - 5) * dayMs;
+  const body = history(startMs);
   assert.equal((await fetch(`${victoria.url}/api/v1/write`, { method: 'POST', body })).status, 204);
 
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
@@ -102,6 +104,7 @@ test('a cluster gets the new samples of vmagent and the history of VictoriaMetri
   const expected = await exported(victoria, 'app');
   assert.equal(Object.keys(expected).length, 11);
   assert.ok(expected['odd{job="app"}']?.[5]?.endsWith('stale'));
+  // A request for all metrics exceeds the limit of series.
   const run = (...words: string[]) =>
     torchring(work, 'import', 'victoriametrics', victoria.url, `--url=${node.url}`, ...words);
   const dry = await run('--dry-run');
@@ -111,5 +114,20 @@ test('a cluster gets the new samples of vmagent and the history of VictoriaMetri
   assert.equal(code, 0, error);
   assert.match(out, /[1-9]\d* already in the cluster[\s\S]*Verified/);
   assertSameSamples(await readRaw(node.url, 'app'), expected);
+  const rules = join(work, 'alerts.yml');
+  writeFileSync(rules, 'groups: [{name: g, rules: [{alert: A, expr: "max_over_time(pod_info[1h]) > 0"}]}]');
+  const compared = await torchring(
+    work,
+    'compare',
+    victoria.url,
+    node.url,
+    `--start=${startMs / 1000}`,
+    `--end=${(startMs + dayMs) / 1000}`,
+    '--no-series',
+    rules,
+  );
+  // MetricsQL keeps the metric name in `max_over_time`. The values agree.
+  assert.match(compared.out, /2 queries differ only in that label "__name__" is only on A/, compared.error);
+  assert.equal((await run('--match=absent')).code, 1);
   assert.match(JSON.stringify(await query(node.url, 'count_over_time({job="nameless"}[7d])')), /"432"/);
 });

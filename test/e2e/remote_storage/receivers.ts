@@ -35,13 +35,14 @@ export function refusedTimesMs(prometheus: Server): Set<number> {
   return new Set(lines.map((line) => Number(/ timestamp=(\d+)/.exec(line)?.[1])));
 }
 
-export async function startVictoriaMetrics(context: Cleanup): Promise<Server> {
+export async function startVictoriaMetrics(context: Cleanup, more: readonly string[] = []): Promise<Server> {
   const directory = testDirectory(context);
   const address = `127.0.0.1:${(await freePorts(1))[0]}`;
   const flags = [
     `-httpListenAddr=${address}`,
     `-storageDataPath=${directory}/data`,
     '-search.latencyOffset=0s',
+    ...more,
   ];
   const options = { executable: join(peersDirectory, 'victoria-metrics'), readyPath: '/health' };
   const server = new Server('VictoriaMetrics', flags, join(directory, 'log'), address, options);

@@ -164,6 +164,11 @@ async function copyAndVerify(
         `Verification failed: the cluster lacks ${counted(missing, 'sample')} of ${name}. Check its size retention and its logs.`,
       );
     }
+    // Whether a server has a selected series shows only when all of it has been read.
+    if (copy.samples === 0 && options.server !== undefined) {
+      progress.say(`torchring: no samples to import in ${origin.name}`);
+      return false;
+    }
     if (incomplete.size === 0)
       print(`Verified ${counted(copy.samples, 'sample')}: none is missing in the cluster.`);
     return incomplete.size === 0;

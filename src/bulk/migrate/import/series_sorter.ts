@@ -104,7 +104,9 @@ export class SeriesSorter {
     this.addSeries(partition, 0, labels);
     if (histograms === undefined) {
       const writer = this.#begin(partition, Kind.floats, 0, timestamps.length * plainFloatBytes);
-      writer.column(timestamps);
+      // Differences repeat, so they compress far better than times.
+      for (let i = 0, lastMs = 0; i < timestamps.length; lastMs = timestamps[i++] as number)
+        writer.f64((timestamps[i] as number) - lastMs);
       writer.column(values);
       return;
     }
@@ -144,6 +146,10 @@ export class SeriesSorter {
     } finally {
       smaller.close();
     }
+  }
+
+  bytesOf(partition: number): number {
+    return this.#spill.bytesOf(partition);
   }
 
   close(): void {
@@ -273,6 +279,9 @@ function addFloats(payload: Buffer, samples: Samples): void {
   samples.reserve(count);
   new Uint8Array(samples.timestamps.buffer).set(payload.subarray(0, 8 * count), 8 * samples.length);
   new Uint8Array(samples.words.buffer).set(payload.subarray(8 * count), 8 * samples.length);
+  const { timestamps, length } = samples;
+  for (let i = length + 1; i < length + count; i++)
+    timestamps[i] = (timestamps[i] as number) + (timestamps[i - 1] as number);
   samples.length += count;
 }
 

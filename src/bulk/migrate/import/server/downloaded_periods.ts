@@ -1,12 +1,13 @@
 /** Keeps one period of a server's samples in a temporary file, sorted by group, and downloads the next one meanwhile. */
 import { damageText, type TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import { type SeriesColumns, seriesWithin } from '../../../../lib/model/index.ts';
-import { SeriesSorter } from '../series_sorter.ts';
+import type { Scope } from '../scope.ts';
 import { spillBytesDefault } from '../spill.ts';
+import { DownloadedSeries } from './downloaded_series.ts';
 import type { Downloader } from './downloader.ts';
 
 interface Download {
-  readonly sorter: SeriesSorter;
+  readonly series: DownloadedSeries;
   readonly abort: AbortController;
   readonly done: Promise<void>;
   onProgress?: ((share: number) => void) | undefined;
@@ -14,12 +15,19 @@ interface Download {
 
 export class DownloadedPeriods {
   readonly #downloader: Downloader;
+  readonly #scope: Scope;
   readonly #signal: AbortSignal;
   readonly #directory: string | undefined;
   readonly #downloads = new Map<TimeRange, Download>();
 
-  constructor(downloader: Downloader, signal: AbortSignal, temporaryDirectory: string | undefined) {
+  constructor(
+    downloader: Downloader,
+    scope: Scope,
+    signal: AbortSignal,
+    temporaryDirectory: string | undefined,
+  ) {
     this.#downloader = downloader;
+    this.#scope = scope;
     this.#signal = signal;
     this.#directory = temporaryDirectory;
   }
@@ -41,7 +49,7 @@ export class DownloadedPeriods {
 
   *read(range: TimeRange, group: number): Generator<SeriesColumns> {
     try {
-      for (const all of (this.#downloads.get(range) as Download).sorter.read(group)) {
+      for (const all of (this.#downloads.get(range) as Download).series.read(group)) {
         const series = seriesWithin(all, range.minMs, range.maxMs);
         if (series.timestamps.length > 0) yield series;
       }
@@ -57,22 +65,22 @@ export class DownloadedPeriods {
   #start(range: TimeRange): Download {
     const known = this.#downloads.get(range);
     if (known !== undefined) return known;
-    const sorter = new SeriesSorter(spillBytesDefault, this.#directory);
+    const series = new DownloadedSeries(this.#scope, spillBytesDefault, this.#directory);
     const abort = new AbortController();
     const signal = AbortSignal.any([this.#signal, abort.signal]);
-    const done = this.#downloader.download(range, sorter, signal, (share) => download.onProgress?.(share));
+    const done = this.#downloader.download(range, series, signal, (share) => download.onProgress?.(share));
     // The failure is reported when the period is fetched.
     done.catch(() => undefined);
-    const download: Download = { sorter, abort, done };
+    const download: Download = { series, abort, done };
     this.#downloads.set(range, download);
     return download;
   }
 
   #drop(range: TimeRange): void {
-    const { abort, done, sorter } = this.#downloads.get(range) as Download;
+    const { abort, done, series } = this.#downloads.get(range) as Download;
     this.#downloads.delete(range);
     abort.abort();
-    const close = (): void => sorter.close();
+    const close = (): void => series.close();
     done.then(close, close);
   }
 }

@@ -3,11 +3,11 @@
  * Their sizes are known from the previous download, so that a metric with many series is read in shorter ranges.
  */
 import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
-import { type Labels, Matcher, metricNameLabel } from '../../../../lib/model/index.ts';
+import { Matcher, metricNameLabel } from '../../../../lib/model/index.ts';
 import { shownTime } from '../../progress.ts';
 import type { Scope } from '../scope.ts';
-import type { SeriesSorter } from '../series_sorter.ts';
 import { dayMs } from '../source.ts';
+import type { DownloadedSeries } from './downloaded_series.ts';
 import { labelValues } from './label_api.ts';
 import type { Protocol, SeriesSink } from './protocol.ts';
 import { SourceError } from './source_error.ts';
@@ -45,16 +45,15 @@ export class Downloader {
     this.#scope = scope;
   }
 
-  /** Each series goes to the partition of its group. `onProgress` receives the share of the expected samples that has been requested. */
+  /** `onProgress` receives the share of the expected samples that has been requested. */
   async download(
     range: TimeRange,
-    sorter: SeriesSorter,
+    sink: DownloadedSeries,
     signal: AbortSignal,
     onProgress: (share: number) => void,
   ): Promise<void> {
     const names = await labelValues(this.#server, metricNameLabel, range, signal);
     if (this.#protocol.hasNamelessSeries && names.length > 0) names.push('');
-    const sink = new SortingSink(this.#scope, sorter);
     const pieces = this.#wholePieces(names, range);
     const weightOf = (piece: Piece): number =>
       this.#samplesOf(piece) + (piece.names.length * lengthOf(piece.range)) / lengthOf(range);
@@ -159,35 +158,4 @@ function halvesOf(piece: Piece, isByTime: boolean): Piece[] {
     { ...piece, range: { ...range, minMs: middleMs } },
     { ...piece, range: { ...range, maxMs: middleMs - 1 } },
   ];
-}
-
-class SortingSink implements SeriesSink {
-  /** What the source has sent, by metric name. */
-  readonly samples = new Map<string, number>();
-  readonly #scope: Scope;
-  readonly #sorter: SeriesSorter;
-
-  constructor(scope: Scope, sorter: SeriesSorter) {
-    this.#scope = scope;
-    this.#sorter = sorter;
-  }
-
-  readonly chunks: SeriesSink['chunks'] = (given, chunks) => {
-    // A chunk begins with its number of samples.
-    const count = chunks.reduce((sum, { data }) => sum + (((data[0] ?? 0) & 0x3f) << 8) + (data[1] ?? 0), 0);
-    const labels = this.#admit(given, count);
-    if (labels !== undefined) this.#sorter.addChunks(this.#scope.groupOf(labels), labels, chunks);
-  };
-
-  readonly columns: SeriesSink['columns'] = (series) => {
-    // In a response, a histogram takes as much room as some tens of floats.
-    const labels = this.#admit(series.labels, series.timestamps.length * (series.histograms ? 30 : 1));
-    if (labels !== undefined) this.#sorter.addColumns(this.#scope.groupOf(labels), { ...series, labels });
-  };
-
-  #admit(labels: Labels, samples: number): Labels | undefined {
-    const name = labels.metricName;
-    this.samples.set(name, (this.samples.get(name) ?? 0) + samples);
-    return this.#scope.admit(labels);
-  }
 }

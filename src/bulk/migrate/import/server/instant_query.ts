@@ -1,8 +1,15 @@
 /** Reads with instant queries of `{…}[RANGE]`, which return raw samples from any server that has the query API. */
 import { Samples } from '../../../../formats/prometheus_files/index.ts';
 import { errorText } from '../../../../lib/base/index.ts';
-import { Labels, parseFloatText, type SeriesColumns, setNormalNaN } from '../../../../lib/model/index.ts';
+import {
+  Labels,
+  parseFloatText,
+  type SeriesColumns,
+  seriesWithin,
+  setNormalNaN,
+} from '../../../../lib/model/index.ts';
 import { histogramsOfJson, type JsonHistogram } from './json_histograms.ts';
+import { type Points, takePoints } from './json_points.ts';
 import {
   formHeaders,
   type Protocol,
@@ -17,7 +24,8 @@ import { apiData, type SourceServer, wholeBody } from './source_server.ts';
 
 interface JsonSeries {
   readonly metric: Readonly<Record<string, string>>;
-  readonly values?: readonly (readonly [seconds: number, value: string])[];
+  /** A number is an index in the lists of `takePoints`. */
+  readonly values?: number | readonly (readonly [seconds: number, value: string])[];
   readonly histograms?: readonly (readonly [seconds: number, value: JsonHistogram])[];
 }
 
@@ -48,27 +56,42 @@ export class InstantQuery implements Protocol {
       max_source_resolution: '0s',
       ...wholeResultParameters,
     });
-    const data = await this.#server.request(
+    const { data, lists } = await this.#server.request(
       { path: '/api/v1/query', headers: formHeaders, body: String(form), isDivisible },
-      () => wholeBody(apiData),
+      () =>
+        wholeBody((body) => {
+          const { rest, lists: taken } = takePoints(body);
+          return { data: apiData(rest), lists: taken };
+        }),
       signal,
     );
     const { resultType, result } = (data ?? {}) as { resultType?: string; result?: JsonSeries[] | null };
     if (resultType !== 'matrix') throw this.#invalid(`the result has the type ${resultType}, not matrix`);
-    for (const series of result ?? []) for (const columns of this.#columnsOf(series)) sink.columns(columns);
+    for (const series of result ?? []) {
+      // Samples that the next request returns too would have to be sorted out.
+      for (const columns of this.#columnsOf(series, lists))
+        sink.columns(seriesWithin(columns, range.minMs, range.maxMs));
+    }
   }
 
-  #columnsOf({ metric, values = [], histograms = [] }: JsonSeries): SeriesColumns[] {
+  #columnsOf(
+    { metric, values = [], histograms = [] }: JsonSeries,
+    lists: readonly Points[],
+  ): SeriesColumns[] {
     try {
       const labels = Labels.fromRecord(metric);
-      if (histograms.length === 0) return [floatColumns(labels, values)];
+      const floats = {
+        labels,
+        ...(typeof values === 'number' ? (lists[values] as Points) : pointsOf(values)),
+      };
+      if (histograms.length === 0) return [floats];
       this.#warnings.add(
         'Queries return only the populated buckets of a native histogram. Its schema is derived from their bounds, and a gauge histogram becomes a counter.',
       );
       const samples = new Samples();
       for (const [i, histogram] of histogramsOfJson(histograms.map(([, value]) => value)).entries())
         samples.addHistogram(timeOf(histograms[i]?.[0]), histogram, 0);
-      return [floatColumns(labels, values), samples.columns(labels)];
+      return [floats, samples.columns(labels)];
     } catch (error) {
       throw this.#invalid(`${errorText(error)} in ${JSON.stringify(metric)}`);
     }
@@ -84,17 +107,16 @@ function timeOf(seconds: number | undefined): number {
   return Math.round(seconds * 1000);
 }
 
-function floatColumns(labels: Labels, points: NonNullable<JsonSeries['values']>): SeriesColumns {
+function pointsOf(points: readonly (readonly [number, string])[]): Points {
   const timestamps = new Float64Array(points.length);
   const values = new Float64Array(points.length);
   for (let i = 0; i < points.length; i++) {
     const point = points[i] as readonly [number, string];
     timestamps[i] = timeOf(point[0]);
-    // `Number` is faster, but knows neither "+Inf" nor that "" is no number.
-    const value = Number(point[1]) || parseFloatText(point[1]);
+    const value = parseFloatText(point[1]);
     if (value === undefined) throw new Error(`the value ${point[1]} is not a number`);
     if (Number.isNaN(value)) setNormalNaN(values, i);
     else values[i] = value;
   }
-  return { labels, timestamps, values };
+  return { timestamps, values };
 }

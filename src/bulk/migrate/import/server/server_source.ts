@@ -46,6 +46,7 @@ export async function openServer(
   const protocol = await protocolOf(server, options, range, scope);
   const periods = new DownloadedPeriods(
     new Downloader(server, protocol, scope),
+    scope,
     signal,
     options.temporaryDirectory,
   );

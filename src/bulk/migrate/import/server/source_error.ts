@@ -25,13 +25,17 @@ const reasonLengthMax = 500;
 export function incompleteResponse(reason: string): SourceError {
   return new SourceError(
     limitWords.test(reason) ? 'limit' : 'transient',
-    `the response is incomplete: ${reason.trim().slice(0, reasonLengthMax)}`,
+    `the response is incomplete: ${shortened(reason)}`,
   );
 }
 
 export function statusError(status: number, body: string): SourceError {
   const reason = reasonOf(body);
-  return new SourceError(kindOf(status, reason), `HTTP status ${statusText(status)}: ${reason}`, status);
+  return new SourceError(
+    kindOf(status, reason),
+    `HTTP status ${statusText(status)}: ${shortened(reason)}`,
+    status,
+  );
 }
 
 function kindOf(status: number, reason: string): FailureKind {
@@ -42,11 +46,18 @@ function kindOf(status: number, reason: string): FailureKind {
 }
 
 function reasonOf(body: string): string {
-  let text = body;
   try {
-    text = (JSON.parse(body) as { error: string }).error.toString();
+    return (JSON.parse(body) as { error: string }).error.toString();
   } catch {
     // Remote read and proxies respond with plain text.
+    return body;
   }
-  return text.trim().replace(/\s+/g, ' ').slice(0, reasonLengthMax);
+}
+
+/** Keeps the end, where VictoriaMetrics names the cause after it has repeated the request. */
+function shortened(reason: string): string {
+  const line = reason.trim().replace(/\s+/g, ' ');
+  return line.length <= reasonLengthMax
+    ? line
+    : `${line.slice(0, 100)} ... ${line.slice(100 - reasonLengthMax)}`;
 }

@@ -48,7 +48,7 @@ const backoff: Backoff = { firstMs: 200, maxMs: 15_000 };
 const reportEveryMs = 10_000;
 /** Longer than the default query timeout of Prometheus, Mimir and Thanos, which is two minutes. */
 const silenceMsMax = 150_000;
-const errorBytesMax = 16 * 1024;
+const errorBytesMax = 64 * 1024;
 /** Of a response that must be in memory at once. */
 export const wholeBodyBytesMax: number = 128 << 20;
 
