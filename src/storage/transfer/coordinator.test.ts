@@ -19,7 +19,7 @@ async function coordinate(request: object, responses: Record<string, object>) {
       return encodeMessage(responses[node] ?? { added: 0 });
     },
   } as unknown as CoordinatorDeps;
-  const response = await coordinateTransfer(encodeMessage({ shard: 0, shards: 1, ...request }), deps);
+  const response = await coordinateTransfer(encodeMessage({ shard: 0, ...request }), deps);
   return { calls: calls.join(', '), response: decodeMessage(response).header };
 }
 
@@ -53,11 +53,6 @@ test('reads go to the in-sync replica with the longest history', async () => {
   const read = { type: 'read', fromMs: 0, toMs: 1 };
   assert.equal((await coordinate({ ...read, replica: 'b' }, {})).calls, 'b');
   assert.equal((await coordinate({ ...read, replica: 'gone' }, {})).calls, 'a');
-});
-
-test('a client before release 0.4.0, which knows nothing of splits, is refused', async () => {
-  await assert.rejects(coordinate({ type: 'info' }, {}), /older than release 0\.4\.0/);
-  await assert.rejects(coordinate({ ...write, shards: undefined }, {}), { code: 'bad_data' });
 });
 
 test('a malformed request is refused', async () => {

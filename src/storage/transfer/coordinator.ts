@@ -3,8 +3,8 @@
 import type { ClusterParts, ShardEntry, ShardTable } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { StateKeeper } from './cluster_state.ts';
+import { placementForOlderClient, respondToOlderClient } from './compat/older_clients.ts';
 import {
-  badRequest,
   type ClusterInfo,
   type ClusterRequest,
   decodeMessage,
@@ -33,9 +33,15 @@ export interface CoordinatorDeps {
 export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDeps): Promise<Uint8Array> {
   const table = deps.cluster.shards.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
+  return coordinate(bytes, table, deps);
+}
+
+async function coordinate(bytes: Uint8Array, table: ShardTable, deps: CoordinatorDeps): Promise<Uint8Array> {
   const { cluster } = deps;
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
   if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
+  if (request.shards === undefined)
+    return respondToOlderClient(request, table, (one) => coordinate(encodeMessage(one, body), table, deps));
   const split = splitResponse(request, table);
   if (split !== undefined) return split;
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
@@ -72,9 +78,8 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   const { cluster, clock, state } = deps;
   if (request.type === 'restoreState') return state.restore(request.item);
   if (request.type === 'state') return state.read();
-  if (request.knowsSplits !== true)
-    throw badRequest('this torchring command is older than release 0.4.0; use the one that the cluster runs');
-  const { shards, placement } = table;
+  const { shards } = table;
+  const placement = request.knowsSplits ? table.placement : placementForOlderClient(table);
   const ofNodes = Map.groupBy(
     shards.flatMap(({ replicas }) => replicas),
     (node) => node,

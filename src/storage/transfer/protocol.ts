@@ -3,7 +3,7 @@
  * envelope: a version byte, a JSON header and a binary body, which is a portable block or empty.
  */
 
-import type { ShardTable } from '../../cluster/index.ts';
+import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError, errorText } from '../../lib/base/index.ts';
 import type { DataFormat, HistoryRules, KnownGap } from '../../lib/model/index.ts';
 import type { Usage } from '../tsdb/index.ts';
@@ -61,8 +61,8 @@ export interface StoredRange extends TimeRange {
   readonly replica: string;
 }
 
-/** `shards` is the number of shards that the client assumes. */
-export type ShardRequest = { readonly shards: number } & ShardOperation;
+/** `shards` is the number of shards that the client assumes. Clients before release 0.4.0 do not send it. */
+export type ShardRequest = { readonly shards?: number } & ShardOperation;
 
 /** The response to any request for a shard when the cluster has been split since. */
 export interface SplitResponse {
@@ -97,7 +97,7 @@ type ShardOperation =
 
 /** The called node responds to these itself. */
 export type ClusterRequest =
-  /** Clients before release 0.4.0 do not send `knowsSplits`, and are refused: they would miss samples after a split. */
+  /** Clients before release 0.4.0 do not send `knowsSplits`. */
   | { readonly type: 'info'; readonly knowsSplits?: true }
   | { readonly type: 'state' }
   | { readonly type: 'restoreState'; readonly item: StateItem };
@@ -191,9 +191,12 @@ export function decodeRequest(bytes: Uint8Array, shards: number): Message<Reques
   const message = decodeMessage<Request | null>(bytes);
   const { header, body } = message;
   if (header !== null && isForCluster(header)) return { header, body };
-  if (header === null || !Number.isInteger(header.shards) || !hasValidFields(header))
-    throw badRequest('invalid transfer request');
-  if (!Number.isInteger(header.shard) || header.shard < 0 || header.shard >= Math.max(shards, header.shards))
+  if (header === null || !hasValidFields(header)) throw badRequest('invalid transfer request');
+  if (
+    !Number.isInteger(header.shard) ||
+    header.shard < 0 ||
+    header.shard >= Math.max(shards, header.shards ?? 0)
+  )
     throw badRequest(`invalid shard ${header.shard}: the cluster has ${shards} shards`);
   return { header, body };
 }
@@ -232,7 +235,7 @@ export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
 
 /** Undefined if the request's shard means the same in this table. Throws CodedError. */
 export function splitResponse(request: ShardRequest, table: ShardTable): Uint8Array<ArrayBuffer> | undefined {
-  const [shards, splitInto] = [request.shards, table.shards.length];
+  const [shards, splitInto] = [request.shards ?? firstShardCount(table), table.shards.length];
   if (shards === splitInto) return undefined;
   if (shards > splitInto) throw unavailable('the node has not split its shards yet');
   return encodeMessage({ splitInto } satisfies SplitResponse);

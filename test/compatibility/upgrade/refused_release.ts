@@ -5,13 +5,14 @@
 import { test } from 'node:test';
 import { currentProgram } from '../../harness/node.ts';
 import { testOlderCommands } from './older_commands.ts';
-import { installRelease, refusedRelease, release } from './release.ts';
+import { installRelease, refusedRelease, release, releaseBeforeSplits } from './release.ts';
 import { names, UpgradingCluster, untilProblem } from './upgrading_cluster.ts';
 
 const program = installRelease();
 const refusedProgram = installRelease(refusedRelease);
 
 testOlderCommands(refusedRelease);
+testOlderCommands(releaseBeforeSplits);
 
 test(`running ${refusedRelease.version} nodes are refused, and upgrade all at once`, async (context) => {
   const cluster = new UpgradingCluster(context);

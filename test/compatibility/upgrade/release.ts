@@ -23,6 +23,12 @@ export const releaseBeforeColumns = {
   commit: 'fa5f9e5aa4eb7c85f536015868145ed493cad191',
 } as const;
 
+/** The last release whose commands know nothing of splits. */
+export const releaseBeforeSplits = {
+  version: '0.3.0',
+  commit: 'f4bc698e28d94449368b6733dc23719468c348df',
+} as const;
+
 const root = join(import.meta.dirname, '../../..');
 
 /** Returns the path of the release's `torchring` command. The installation is cached under `.cache/`. */
