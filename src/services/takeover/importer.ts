@@ -38,6 +38,7 @@ export class Importer {
   #obstacles: readonly string[] = [];
   /** The copies of the alerts are committed in the order in which they were read. */
   #copying: Promise<unknown> = Promise.resolve();
+  #hasCopied = false;
   #isStopped = false;
 
   constructor(deps: ImportDeps, responding: () => readonly string[]) {
@@ -131,7 +132,7 @@ export class Importer {
   }
 
   #copyAlerts({ groups, intervalDefaultMs }: OwnConfig, urls: readonly string[]): Promise<void> {
-    const { cluster, store } = this.#deps;
+    const { cluster, store, log } = this.#deps;
     const isWanted = (): boolean => store.state?.active === undefined && !this.#isStopped;
     const copy = async (): Promise<void> => {
       // The alerts of a server that is silent must stay.
@@ -143,6 +144,9 @@ export class Importer {
       const all = await this.#thread.run('alerts', { urls, groups, intervalDefaultMs, entries });
       for (const updates of inBatches(all))
         if (isWanted()) await cluster.raft.propose({ kind: 'updateEntries', updates });
+      if (!this.#hasCopied)
+        log.info({}, 'Copied the alerts of Prometheus; the copy is kept current until the takeover');
+      this.#hasCopied = true;
     };
     const copied = this.#copying.then(copy);
     this.#copying = copied.catch(() => undefined);

@@ -219,6 +219,12 @@ export interface Verdict {
   }[];
 }
 
+export interface Takeover {
+  phase: 'importing' | 'waiting' | 'incomplete' | 'following' | 'done';
+  summary: string;
+  percent: number | null;
+}
+
 export interface Cluster {
   name: string;
   self: string;
@@ -230,6 +236,7 @@ export interface Cluster {
   controlGroup: { term: number; voters: string[] } | null;
   shards: Shard[];
   movements: Movement[];
+  takeover?: Takeover;
   placement?: { job: string; labels: string[]; settled: boolean }[];
   problems?: { node: string; code: string; severity: string; message: string }[];
   verdict: Verdict;

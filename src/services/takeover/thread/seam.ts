@@ -7,7 +7,7 @@ import type { Range } from '../machine/state.ts';
 
 /** Stored samples that are further than this from the imported range are not read. */
 export const neighbourMsMax = 300_000;
-/** A sample that is closer than this share of the interval to a stored one doubles it. So no gap exceeds 1.75 intervals. */
+/** A sample that is closer than this share of the interval to a stored one doubles it. No gap then exceeds two intervals. */
 const nearShare = 0.75;
 /** For this many intervals after the cluster's newest sample, its next one may still be on its way. */
 const awaitedIntervals = 3;

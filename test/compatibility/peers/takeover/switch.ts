@@ -1,5 +1,6 @@
 /** The steps of a takeover in a `World`, and the checks of its outcome. */
 import assert from 'node:assert/strict';
+import { isDeepStrictEqual } from 'node:util';
 import { freePorts } from '../../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 import { torchring } from '../../../e2e/import/command.ts';
@@ -7,7 +8,7 @@ import { query } from '../../../harness/api.ts';
 import type { Server } from '../../../harness/child.ts';
 import { portsPerNode, type TestNode } from '../../../harness/node.ts';
 import { type Cleanup, TestNodes } from '../../../harness/nodes.ts';
-import { intervalMs, type Page, World } from './world.ts';
+import { intervalMs, type Page, World, type WorldOptions } from './world.ts';
 
 interface ListedAlert {
   readonly labels: { readonly alertname: string };
@@ -46,10 +47,10 @@ export class Switch {
   }
 
   /** Resolves when alerts are firing, pending, kept firing, silenced and inhibited. */
-  static async prepare(context: Cleanup, replicas = 1, laterSeconds = 30): Promise<Switch> {
+  static async prepare(context: Cleanup, options: WorldOptions = {}): Promise<Switch> {
     const self = new Switch(context);
     const { world } = self;
-    await world.start(replicas, laterSeconds);
+    await world.start(options);
     await self.paged('Firing', 'firing');
     Object.assign(world.levels, { pending: 1, kept: 1, inhibited: 1 });
     await self.paged('Kept', 'firing');
@@ -99,6 +100,13 @@ export class Switch {
     for (const node of this.nodes) await node.waitFor('in sync', () => isInSync(node));
   }
 
+  async hasSameAlerts(): Promise<void> {
+    await this.node.waitFor("has Prometheus' alerts", async () => {
+      const [theirs, ours] = await Promise.all([alertsOf(this.world.prometheus), alertsOf(this.node)]);
+      return isDeepStrictEqual(theirs, ours);
+    });
+  }
+
   /** Waits until both pagers have got this page. */
   async paged(alertname: string, status: string): Promise<void> {
     const { pages } = this.world;
@@ -109,8 +117,8 @@ export class Switch {
     });
   }
 
-  /** Lets a new incident begin and the old one end, and compares all pages with those of the reference. */
-  async checkPages(): Promise<void> {
+  /** Lets a new incident begin and the old one end, and compares all pages with those of the reference. The `timed` alerts must also change at the same time. */
+  async checkPages(timed: readonly string[] = ['Pending', 'Kept']): Promise<void> {
     const { levels, pages } = this.world;
     levels['incident'] = 1;
     await this.paged('Incident', 'firing');
@@ -132,7 +140,7 @@ export class Switch {
     );
     for (const [i, { alertname, status, atMs }] of team.entries()) {
       // The two servers scrape at different offsets, and an evaluation follows up to an interval later.
-      if (alertname === 'Pending' || alertname === 'Kept')
+      if (timed.includes(alertname))
         assert.ok(
           Math.abs(atMs - (reference[i] as Page).atMs) <= 2 * intervalMs,
           `${alertname} ${status} at another time`,

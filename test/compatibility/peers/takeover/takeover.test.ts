@@ -24,10 +24,7 @@ test('two nodes take over from a Prometheus, and a third inherits its directory'
 
   world.isReadable = true;
   await change.inSync();
-  await node.waitFor("has Prometheus' alerts", async () => {
-    const [theirs, ours] = await Promise.all([alertsOf(world.prometheus), alertsOf(node)]);
-    return JSON.stringify(Object.entries(theirs).sort()) === JSON.stringify(Object.entries(ours).sort());
-  });
+  await change.hasSameAlerts();
   await Promise.all([change.checkHistory(), change.checkPushes()]);
 
   // The last samples before the stop are then in Prometheus' files only.

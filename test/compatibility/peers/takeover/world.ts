@@ -26,6 +26,14 @@ export interface Page {
   readonly atMs: number;
 }
 
+export interface WorldOptions {
+  readonly replicas?: number;
+  /** `Pending` fires and `Kept` resolves this long after their conditions have changed. */
+  readonly laterSeconds?: number;
+  /** Alertmanager resolves an alert that Prometheus has not sent for four times as long. */
+  readonly resendDelay?: string;
+}
+
 interface Notification {
   readonly alerts: readonly {
     status: string;
@@ -35,7 +43,6 @@ interface Notification {
   }[];
 }
 
-/** `Pending` and `Kept` change their state `laterSeconds` after the start. */
 const rules = (laterSeconds: number): string => `groups:
 - name: recording
   rules:
@@ -98,12 +105,14 @@ export class World {
   route: (count: number) => string = () => this.prometheus.url;
   /** While this is false, `source` refuses remote read, so that the import cannot end. */
   isReadable = false;
+  /** The size that `source` reports in place of the real one. */
+  blockBytes: number | undefined;
   /** A proxy in front of the first replica. */
   source = '';
   /** Of the application, the pager and the `remote_write` receiver. */
   address = '';
+  reference: Server | undefined;
   readonly #context: Cleanup;
-  #reference: Server | undefined;
 
   constructor(context: Cleanup) {
     this.#context = context;
@@ -123,7 +132,7 @@ export class World {
     return join(this.directory, `replica-${replica}`);
   }
 
-  async start(replicas: number, laterSeconds: number): Promise<void> {
+  async start({ replicas = 1, laterSeconds = 30, resendDelay = '4s' }: WorldOptions): Promise<void> {
     this.address = await listen(this.#context, (...exchange) => this.#respond(...exchange));
     this.#file('rules.yml', rules(laterSeconds));
     const text = this.#file('history.txt', history(this.address, Date.now()));
@@ -140,18 +149,15 @@ export class World {
         `--config.file=${config}`,
         `--storage.tsdb.path=${data}`,
         '--web.enable-remote-write-receiver',
+        `--rules.alert.resend-delay=${resendDelay}`,
       ];
-      // Alertmanager then resolves an alert that nobody has sent for 16 seconds.
-      return startReal(this.#context, 'prometheus', await freePort(), [
-        ...flags,
-        '--rules.alert.resend-delay=4s',
-      ]);
+      return startReal(this.#context, 'prometheus', await freePort(), flags);
     };
     const [reference, ...team] = await Promise.all([
       start(join(this.directory, 'reference.yml'), join(this.directory, 'reference')),
       ...Array.from({ length: replicas }, (_, i) => start(this.configFile, this.dataOf(i))),
     ]);
-    this.#reference = reference;
+    this.reference = reference;
     this.replicas.push(...team);
     this.source = `http://${await listen(this.#context, (...exchange) => this.#proxy(...exchange))}`;
     const stopped = new AbortController();
@@ -231,6 +237,8 @@ ${name === 'team' ? `remote_write: [{url: 'http://${this.address}/write', queue_
   #proxy(...[incoming, response]: Parameters<RequestListener>): void {
     const { url, method, headers } = incoming;
     if (url === '/api/v1/read' && !this.isReadable) return void response.writeHead(503).end('not yet');
+    if (url === '/metrics' && this.blockBytes !== undefined)
+      return void response.end(`prometheus_tsdb_storage_blocks_bytes ${this.blockBytes}\n`);
     const forwarded = request(this.prometheus.url + url, { method, headers }, (reply) =>
       reply
         .on('error', () => response.destroy())
@@ -255,7 +263,7 @@ ${name === 'team' ? `remote_write: [{url: 'http://${this.address}/write', queue_
           ({ ok }) => ok,
           () => false,
         );
-      const [isStored] = await Promise.all([push(this.route(count)), push(this.#reference?.url)]);
+      const [isStored] = await Promise.all([push(this.route(count)), push(this.reference?.url)]);
       if (isStored) this.acknowledged.push(timeMs);
     }
   }

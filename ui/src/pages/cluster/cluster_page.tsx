@@ -18,6 +18,7 @@ import { type Route, routesOf } from './moves.ts';
 import { NodeCard } from './node_card.tsx';
 import type { NodeUsage } from './node_usage.tsx';
 import { ShardMap } from './shard_map.tsx';
+import { isBeforeTakeover, TakeoverCard } from './takeover_card.tsx';
 
 const moveColumns: Column<Route>[] = [
   textColumn('Transfer', ({ from, to }) => `${from} → ${to}`),
@@ -40,7 +41,8 @@ function summary(cluster: Cluster): string {
   const isShadow = cluster.problems?.some(
     ({ code, node }) => code === 'shadow_mode' && node === cluster.notifier,
   );
-  const paging = isShadow ? 'shadow mode' : `${cluster.notifier ?? 'no node'} sends notifications`;
+  const sender = cluster.takeover && isBeforeTakeover(cluster.takeover) ? 'Prometheus' : cluster.notifier;
+  const paging = isShadow ? 'shadow mode' : `${sender ?? 'no node'} sends notifications`;
   return `${cluster.name} · ${members.filter(isUp).length} of ${plural(all, 'node')} up · ${paging}`;
 }
 
@@ -71,6 +73,7 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
   return (
     <>
       <Problems cluster={cluster} isCurrent={isCurrent} />
+      {cluster.takeover && <TakeoverCard takeover={cluster.takeover} />}
       <div className="node-cards">
         {nodes.map((node) => (
           <NodeCard key={node.member.id} cluster={cluster} {...node} />

@@ -1,0 +1,31 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { NodeCapacityView } from '../../server/api/index.ts';
+import { neededBytes, roomBytes, TargetComparison } from './obstacles.ts';
+
+test('a target is in the way until it has once been up here or down there', () => {
+  const comparison = new TargetComparison();
+  const obstacles = (there: string, here: string): string[] =>
+    comparison.obstacles(
+      [{ scrapePool: 'node', job: 'node', instance: 'localhost:9100', health: there }],
+      [{ scrapePool: 'node', labels: { instance: 'localhost:9100' }, health: here }],
+    );
+  assert.deepEqual(obstacles('up', 'unknown'), []);
+  assert.deepEqual(obstacles('up', 'down'), ['Prometheus scrapes targets that are down here: localhost:9100 (node)']);
+  assert.deepEqual(obstacles('down', 'down'), []);
+  assert.deepEqual(obstacles('up', 'down'), []);
+});
+
+test('the room is that of the fullest node, for its share of the replicas', () => {
+  const node = (replicas: number, diskBytes: number) => ({ now: { replicas, diskBytes, diskLimitBytes: 1000 } }) as NodeCapacityView;
+  const nodes = [node(16, 100), node(8, 800), node(0, 1000)];
+  assert.equal(roomBytes({ nodes }, 32), 400);
+  assert.equal(roomBytes({ nodes }, 32, 850), 200);
+});
+
+test('only the missing history within the retention needs room', () => {
+  const size = { bytes: 1000, oldestMs: 0 };
+  assert.equal(neededBytes(size, { minMs: 0, maxMs: 100 }, 0, 100), 1000);
+  assert.equal(neededBytes(size, { minMs: 0, maxMs: 80 }, 50, 100), 300);
+  assert.equal(neededBytes(size, { minMs: 0, maxMs: 40 }, 50, 100), 0);
+});

@@ -1,0 +1,121 @@
+/** What a takeover waits for, and what its flags do in unusual combinations. */
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { hashSync } from 'bcryptjs';
+import { peerPath } from '../../../../src/lib/base/testing/peer.ts';
+import { freePorts } from '../../../../src/lib/base/testing/ports.ts';
+import { torchring } from '../../../e2e/import/command.ts';
+import { query } from '../../../harness/api.ts';
+import { Server } from '../../../harness/child.ts';
+import type { TestNode } from '../../../harness/node.ts';
+import { startNode, testDirectory } from '../../../harness/nodes.ts';
+import { skipWithoutPeers as skip } from '../programs.ts';
+import { isInSync, Switch } from './switch.ts';
+
+async function waitsFor(node: TestNode, ...causes: RegExp[]): Promise<void> {
+  await node.waitFor(`waits for ${causes}`, async () => {
+    const { reason = '' } =
+      (await node.view()).verdict.problems.find(({ code }) => code === 'takeover_blocked') ?? {};
+    return causes.every((cause) => cause.test(reason));
+  });
+  assert.equal(await isInSync(node), false);
+}
+
+test('a URL that has never responded blocks until an operator goes ahead, and one of Torchring does not', async (context) => {
+  const [port] = await freePorts(1);
+  const node = await startNode(context, [`--take-over=http://127.0.0.1:${port}`, '--workers=1']);
+  await waitsFor(node, /has never responded: .*connection refused/);
+  const command = (name: string) => torchring(node.data, 'cluster', name, `--url=${node.url}`);
+  assert.match((await command('status')).out, /error.*The takeover waits.*takeover_blocked/);
+  assert.match((await command('take-over')).out, /^The cluster took over at/);
+  await node.waitFor('in sync', () => isInSync(node));
+
+  const second = await startNode(context, [`--take-over=${node.url}`, '--workers=1']);
+  await second.waitFor('in sync', () => isInSync(second));
+  const { takeover, verdict } = await second.view();
+  assert.deepEqual([takeover?.phase, verdict.problems], ['done', []]);
+});
+
+test('the takeover waits for room, a job and a rule group, and with --shadow it sends nothing', {
+  skip,
+}, async (context) => {
+  const change = await Switch.prepare(context);
+  const { world } = change;
+  const [config, whole] = [join(world.directory, 'own.yml'), readFileSync(world.configFile, 'utf8')];
+  writeFileSync(config, whole.replace(/^rule_files.*|^- \{job_name: federation.*/gm, ''));
+  world.isReadable = true;
+  world.blockBytes = 1e15;
+  await change.startNodes(1, [`--config.file=${config}`, '--shadow', '--web.enable-lifecycle']);
+  const { node } = change;
+  await waitsFor(
+    node,
+    /The history needs about .* GB/,
+    /rule groups that the cluster lacks: alerting, recording/,
+  );
+  assert.deepEqual((await query(node.url, 'backup_done[4h]')).data.result, []);
+  world.blockBytes = undefined;
+  await waitsFor(node, /jobs that have no target here: federation/);
+
+  writeFileSync(config, whole);
+  assert.equal((await node.post('/-/reload')).status, 200);
+  await change.hasSameAlerts();
+  assert.match((await node.view()).takeover?.summary ?? '', /sends nothing because of --shadow/);
+  assert.match(await (await node.get('/-/in-sync')).text(), /--shadow/);
+  assert.deepEqual([...world.writers], ['Prometheus']);
+});
+
+test('two shards behind passwords are both imported', { skip }, async (context) => {
+  const directory = testDirectory(context);
+  const file = (name: string, text: string): string => {
+    writeFileSync(join(directory, name), text);
+    return join(directory, name);
+  };
+  const web = file('web.yml', `basic_auth_users: {team: '${hashSync('made-up', 4)}'}\n`);
+  const headers = { authorization: `Basic ${btoa('team:made-up')}` };
+  const flags: string[] = [];
+  for (const [shard, port] of (await freePorts(2)).entries()) {
+    const config = file(
+      `${shard}.yml`,
+      `global: {evaluation_interval: 1s, external_labels: {shard: '${shard}'}}\nrule_files: [rules_${shard}.yml]\n`,
+    );
+    file(
+      `rules_${shard}.yml`,
+      `groups: [{name: g, rules: [{record: of_shard_${shard}, expr: vector(1)}]}]\n`,
+    );
+    const words = [
+      `--config.file=${config}`,
+      `--storage.tsdb.path=${directory}/${shard}`,
+      `--web.config.file=${web}`,
+    ];
+    const server = new Server(
+      'prometheus',
+      [`--web.listen-address=127.0.0.1:${port}`, ...words],
+      `${config}.log`,
+      `127.0.0.1:${port}`,
+      { executable: peerPath('prometheus'), headers },
+    );
+    context.after(() => server.kill());
+    await server.restart();
+    await server.waitFor('records', async () =>
+      (await (await server.get(`/api/v1/query?query=of_shard_${shard}`)).text()).includes('"1"'),
+    );
+    flags.push(`--take-over=${server.url}`);
+  }
+  const own = `rule_files: [${file('own.yml', 'groups: [{name: g, rules: []}]\n')}]\n`;
+  const refused = await startNode(context, [...flags, '--workers=1'], own);
+  await waitsFor(refused, /has never responded: .*401/);
+  await refused.kill();
+
+  const settings = file('source.yml', 'basic_auth: {username: team, password: made-up}\n');
+  const node = await startNode(
+    context,
+    [...flags, `--take-over.config.file=${settings}`, '--workers=1'],
+    own,
+  );
+  await node.waitFor('in sync', () => isInSync(node));
+  const { data, warnings } = await query(node.url, '{__name__=~"of_shard_."}');
+  assert.equal(warnings, undefined);
+  assert.deepEqual(data.result.map(({ metric }) => metric['__name__']).sort(), ['of_shard_0', 'of_shard_1']);
+});
