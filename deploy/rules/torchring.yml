@@ -84,7 +84,7 @@ groups:
           runbook: docs/troubleshoot/alerts.md#the-status-shows-a-problem
       - alert: TorchringWarning
         expr: |
-          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress|certificate_expiring|overloaded"})
+          max by (job, code) (torchring_node_problem{severity="warning", code!~"reload_failed|rules_failing|bucket_unavailable|split_in_progress|takeover_running|certificate_expiring|overloaded"})
           or max by (job, code) (torchring_cluster_problem{severity="warning", code!="shards_under_replicated"})
         for: 15m
         labels: { severity: warning }

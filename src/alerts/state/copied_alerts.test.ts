@@ -10,7 +10,10 @@ import { RuleStateKeys } from './rule_state_keys.ts';
 const minute = 60_000;
 const config = groupConfig([ruleConfig({ alert: 'Down', expr: 'down', forMs: 30 * minute })]);
 
-function listed(alerts: Record<string, [isFiring: boolean, activeAtMs: number]>, more: Partial<CopiedRule> = {}): CopiedRule {
+function listed(
+  alerts: Record<string, [isFiring: boolean, activeAtMs: number]>,
+  more: Partial<CopiedRule> = {},
+): CopiedRule {
   return {
     file: '/elsewhere/rules.yml',
     group: config.name,
@@ -35,15 +38,26 @@ class Saved {
 
   /** Each argument is the rule on one server. Returns the number of updates. */
   copy(...rules: CopiedRule[]): number {
-    const own = { groups: [config], intervalDefaultMs: minute, entries: [...this.entries.values()], nowMs: 0 };
-    const updates = copiedAlertUpdates(rules.map((rule) => [rule]), own);
-    for (const one of updates) 'put' in one ? this.entries.set(one.put.key, one.put) : this.entries.delete(one.remove);
+    const own = {
+      groups: [config],
+      intervalDefaultMs: minute,
+      entries: [...this.entries.values()],
+      nowMs: 0,
+    };
+    const updates = copiedAlertUpdates(
+      rules.map((rule) => [rule]),
+      own,
+    );
+    for (const one of updates)
+      'put' in one ? this.entries.set(one.put.key, one.put) : this.entries.delete(one.remove);
     return updates.length;
   }
 
   get alerts(): string[] {
     const all = Array.from(this.entries.values(), savedAlertOf);
-    return all.map(({ labels, state, activeAtMs }) => `${labels.get('id')} ${state} ${activeAtMs / minute}`).sort();
+    return all
+      .map(({ labels, state, activeAtMs }) => `${labels.get('id')} ${state} ${activeAtMs / minute}`)
+      .sort();
   }
 }
 
@@ -73,16 +87,24 @@ async function sentAfterTakeover(lacksInputs: boolean): Promise<string[]> {
   const saved = new Saved();
   saved.copy(listed({ a: [true, minute], b: [false, 33 * minute] }));
   const world = new RuleWorld();
-  const shared = new ReplicatedRuleState(() => 0, () => new RuleStateKeys({ id: 'group', config }, () => []), {
-    authority: () => ({ epochs: [1], hasQuorum: true, mayActAlone: false, hasOtherMembers: false }),
-    load: async () => [...saved.entries.values()],
-    commit: async () => undefined,
-    clock: world.clock,
-    log: silentLogger,
-  });
+  const shared = new ReplicatedRuleState(
+    () => 0,
+    () => new RuleStateKeys({ id: 'group', config }, () => []),
+    {
+      authority: () => ({ epochs: [1], hasQuorum: true, mayActAlone: false, hasOtherMembers: false }),
+      load: async () => [...saved.entries.values()],
+      commit: async () => undefined,
+      clock: world.clock,
+      log: silentLogger,
+    },
+  );
   // No ALERTS_FOR_STATE has been imported.
   const readSeries = async () => ({ series: [], incomplete: false });
-  const group = world.group(config, { resendDelayMs: 0, takenOver: { atMs: 60 * minute, lacksInputs } }, { shared, readSeries });
+  const group = world.group(
+    config,
+    { resendDelayMs: 0, takenOver: { atMs: 60 * minute, lacksInputs } },
+    { shared, readSeries },
+  );
   world.answers.set('down', vector([{ id: 'b' }, 1]));
   const sent = new Map<string, number>();
   for (let minutes = 1; minutes <= 7; minutes++) {

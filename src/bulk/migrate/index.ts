@@ -1,6 +1,7 @@
 export { exportSamples } from './export/export.ts';
 export { copyHistory } from './import/copy_history.ts';
 export { importSamples } from './import/import.ts';
+export { normalized } from './import/scope.ts';
 export { readServerSettings, type ServerSettings } from './import/server/settings.ts';
 export { SourceServer } from './import/server/source_server.ts';
 export { counted, Progress, shownBytes, shownTime } from './progress.ts';

@@ -51,7 +51,8 @@ export function wireTakeover(
     log,
     store: new StateStore(cluster.raft),
     isShadow: flags.isShadow,
-    newThread: () => new ImportThread({ server: servers.settings, version, temporaryDirectory }, admitted),
+    newThread: (use) =>
+      new ImportThread({ ...use, server: servers.settings, version, temporaryDirectory }, admitted),
     config: () => {
       if (applier.config === undefined || applier.config.isPartial === true) return undefined;
       const { ruleGroups: groups, prometheus } = applier.config;

@@ -6,6 +6,7 @@ import type { CapacityView } from '../../server/api/index.ts';
 import type { GapKeeper } from '../gaps/index.ts';
 import type { ImportThread } from './import_thread.ts';
 import type { StateStore } from './state_store.ts';
+import type { ThreadSettings } from './thread/messages.ts';
 
 /** The configuration in force on this node. */
 export interface OwnConfig {
@@ -27,7 +28,7 @@ export interface ImportDeps {
   readonly cluster: ClusterParts<'events' | 'members' | 'nodeId' | 'problems' | 'raft' | 'shards'>;
   readonly store: StateStore;
   readonly isShadow: boolean;
-  readonly newThread: () => Pick<ImportThread, 'run' | 'stop'>;
+  readonly newThread: (use: Pick<ThreadSettings, 'isBulk'>) => Pick<ImportThread, 'run' | 'stop'>;
   /** Undefined until the node is configured. */
   readonly config: () => OwnConfig | undefined;
   /** Of all nodes. Rejects if one does not respond. */

@@ -28,72 +28,71 @@ export class Follower {
   #unsharedMetrics: readonly string[] = [];
   /** On the monotonic clock. */
   #fullDueMs = 0;
-  /** The end of the last read. */
-  #readMs = 0;
+  /** The end of the last read of the unshared series. */
+  #readMs: number;
 
   constructor(url: string, thread: Thread, deps: ImportDeps) {
     this.#url = url;
     this.#thread = thread;
     this.#deps = deps;
+    this.#readMs = Math.floor(deps.clock.nowMs());
+  }
+
+  get isFullReadDue(): boolean {
+    return this.#deps.clock.monotonicMs() >= this.#fullDueMs;
   }
 
   async takeSurvey(): Promise<Survey> {
-    this.survey = await this.#thread.run('survey', this.#url);
-    return this.survey;
-  }
-
-  /** Reads what is due. */
-  follow(config: OwnConfig): Promise<void> {
-    return this.#deps.clock.monotonicMs() >= this.#fullDueMs
-      ? this.readAll(config)
-      : this.#readUnshared(config);
+    const { beganMs } = this.#state;
+    const survey = await this.#thread.run('survey', this.#url);
+    const [scrapedJobs, { isVersion2 }] = [survey.targets.map(({ job }) => job), survey];
+    await this.#deps.store.apply({ type: 'surveyed', beganMs, scrapedJobs, isVersion2 });
+    this.survey = survey;
+    return survey;
   }
 
   async readAll(config: OwnConfig): Promise<void> {
     const { clock, store } = this.#deps;
     const startMs = clock.monotonicMs();
-    const { targets } = await this.takeSurvey();
-    const { beganMs, sources, scrapedJobs: known } = this.#state;
+    await this.takeSurvey();
+    const { beganMs, sources } = this.#state;
     const source = sources.find(({ url }) => url === this.#url);
     if (source === undefined) return;
     const range = { minMs: source.followedMs - overlapMs, maxMs: Math.floor(clock.nowMs()) };
-    const jobs = [...new Set([...known, ...targets.map(({ job }) => job)])];
-    const { sharedJobs, unsharedMetrics } = await this.#copy(range, undefined, config, jobs);
-    const scrapedJobs = [...new Set([...jobs, ...sharedJobs])];
-    const backlog = { minMs: Math.max(beganMs, source.followedMs) - backlogMs, maxMs: range.minMs };
-    // The history includes the backlog so far.
+    const { sharedJobs, unsharedMetrics } = await this.#copy(range, undefined, config);
+    await store.apply({ type: 'surveyed', beganMs, scrapedJobs: sharedJobs });
+    const backlog = { minMs: source.followedMs - backlogMs, maxMs: range.minMs };
+    // Until then, the import of the history reads that time.
     if (source.missing === undefined)
-      await this.#copy(backlog, unscrapedSelectors(scrapedJobs), config, scrapedJobs);
-    await store.apply({ type: 'followed', beganMs, url: this.#url, range, scrapedJobs });
+      await this.#copy(backlog, unscrapedSelectors(this.#state.scrapedJobs), config);
+    await store.apply({ type: 'followed', beganMs, url: this.#url, range });
     this.#unsharedMetrics = unsharedMetrics.length <= metricsMax ? unsharedMetrics : [];
-    this.#readMs = range.maxMs;
     const endMs = clock.monotonicMs();
     this.#fullDueMs = endMs + Math.max(fullPauseMs, fullPauseFactor * (endMs - startMs));
-    await this.#readUnshared(config);
   }
 
-  async #readUnshared(config: OwnConfig): Promise<void> {
-    const state = this.#state;
-    const range = { minMs: this.#readMs - quickOverlapMs, maxMs: Math.floor(this.#deps.clock.nowMs()) };
+  /** Does nothing before the first survey, which names the scraped jobs. */
+  async readUnshared(config: OwnConfig): Promise<void> {
+    if (this.survey === undefined) return;
+    const [state, maxMs] = [this.#state, Math.floor(this.#deps.clock.nowMs())];
+    // The time of a longer outage comes with the next read of all series.
+    const range = { minMs: Math.max(this.#readMs, maxMs - overlapMs) - quickOverlapMs, maxMs };
     const { schedules, ownRulesFromMs } = seamSettings(state, config, [], this.#deps.isShadow);
     const results = range.minMs < ownRulesFromMs + overlapMs ? schedules.keys() : [];
-    const selectors = unscrapedSelectors(state.scrapedJobs, [...results, ...this.#unsharedMetrics]);
-    await this.#copy(range, selectors, config, state.scrapedJobs);
-    this.#readMs = range.maxMs;
+    await this.#copy(
+      range,
+      unscrapedSelectors(state.scrapedJobs, [...results, ...this.#unsharedMetrics]),
+      config,
+    );
+    this.#readMs = Math.max(this.#readMs, maxMs);
   }
 
   get #state(): TakeoverState {
     return this.#deps.store.state as TakeoverState;
   }
 
-  #copy(
-    range: Range,
-    selectors: readonly string[] | undefined,
-    config: OwnConfig,
-    scrapedJobs: readonly string[],
-  ): Promise<CopyResult> {
-    const state = { ...this.#state, scrapedJobs };
-    const seam = seamSettings(state, config, this.survey?.groups ?? [], this.#deps.isShadow);
+  #copy(range: Range, selectors: readonly string[] | undefined, config: OwnConfig): Promise<CopyResult> {
+    const seam = seamSettings(this.#state, config, this.survey?.groups ?? [], this.#deps.isShadow);
     return this.#thread.run('copy', { from: { url: this.#url }, range, selectors, seam });
   }
 }

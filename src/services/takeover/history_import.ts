@@ -5,6 +5,7 @@ import type { Range, Report, TakeoverState } from './machine/state.ts';
 import { lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
+import type { Survey } from './thread/server_state.ts';
 
 const roomCheckMs = 10_000;
 const fullText = "The import has stopped, because a node's disk is 90% full";
@@ -12,11 +13,13 @@ const fullText = "The import has stopped, because a node's disk is 90% full";
 export class HistoryImport {
   report: Report = { obstacles: [] };
   readonly #deps: ImportDeps;
+  readonly #survey: (url: string) => Promise<Survey>;
   readonly #thread: ReturnType<ImportDeps['newThread']>;
 
-  constructor(deps: ImportDeps) {
+  constructor(deps: ImportDeps, survey: (url: string) => Promise<Survey>) {
     this.#deps = deps;
-    this.#thread = deps.newThread();
+    this.#survey = survey;
+    this.#thread = deps.newThread({ isBulk: true });
   }
 
   /** Imports from those of the `urls` that have history left, and resolves when that has ended or failed. */
@@ -102,7 +105,8 @@ export class HistoryImport {
       if ((await this.#room().catch(() => 1)) === 0 && !signal.aborted) this.#thread.stop(fullText);
     });
     try {
-      const seam = seamSettings(state, config, [], isShadow);
+      const { groups } = await this.#survey(url);
+      const seam = seamSettings(store.state ?? state, config, groups, isShadow);
       await this.#thread.run('copy', { from: { url }, range, seam }, onProgress);
     } finally {
       roomCheck.cancel();

@@ -1,6 +1,6 @@
 /**
- * The work of the one node that imports from the servers. Three loops run side by side, so that a long read delays
- * neither of the others: one imports the history, one follows the new samples, and one copies the alerts.
+ * The work of the one node that imports from the servers. The history, the new samples and the alerts have loops of their
+ * own, so that a long read delays none of the others.
  */
 import { inBatches } from '../../alerts/state/index.ts';
 import { errorText, repeat, type Timer } from '../../lib/base/index.ts';
@@ -15,8 +15,9 @@ const tickMs = 500;
 const retryMs = 5_000;
 /** New samples and alerts are read three times in an evaluation interval, within these limits. */
 const pauseMs = { min: 500, max: 5_000 };
-/** A loop pauses for at least this many times as long as its last turn took, so Prometheus is mostly left alone. */
+/** A loop pauses for this many times as long as its last turn took, up to the limit, so Prometheus is mostly left alone. */
 const pauseFactor = 3;
+const pauseMsMax = 30_000;
 /** The longest wait for the first scrape of every target. Prometheus' samples stand in for those of slower ones. */
 const firstScrapesMsMax = 120_000;
 /** Until then, a job without targets is more likely waiting for its discovery than missing. */
@@ -44,12 +45,16 @@ export class Importer {
   constructor(deps: ImportDeps, responding: () => readonly string[]) {
     this.#deps = deps;
     this.#responding = responding;
-    this.#thread = deps.newThread();
-    this.#history = new HistoryImport(deps);
+    this.#thread = deps.newThread({ isBulk: false });
+    this.#history = new HistoryImport(deps, (url) => this.#followerOf(url).takeSurvey());
     this.#startedMs = deps.clock.monotonicMs();
     const paced = (tookMs: number): number => {
       const shareMs = (deps.config()?.intervalDefaultMs ?? 0) / 3;
-      return Math.max(pauseMs.min, Math.min(pauseMs.max, shareMs), pauseFactor * tookMs);
+      return Math.max(
+        pauseMs.min,
+        Math.min(pauseMs.max, shareMs),
+        Math.min(pauseMsMax, pauseFactor * tookMs),
+      );
     };
     const afterHistory = (): number => {
       const { error, obstacles } = this.#history.report;
@@ -57,7 +62,8 @@ export class Importer {
     };
     this.#timers = [
       this.#loop('import the history', afterHistory, (...turn) => this.#history.run(...turn)),
-      this.#loop('import new samples', paced, (...turn) => this.#follow(...turn)),
+      this.#loop('import new samples', paced, (...turn) => this.#catchUp(...turn)),
+      this.#loop('import pushed samples', paced, (_, config, urls) => this.#readUnshared(config, urls)),
       this.#loop('copy the alerts', paced, (_, config, urls) => this.#copyAlerts(config, urls)),
       this.#loop(
         'record the progress',
@@ -100,11 +106,17 @@ export class Importer {
     return follower;
   }
 
-  async #follow(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<void> {
-    const followers = urls.map((url) => this.#followerOf(url));
+  async #readUnshared(config: OwnConfig, urls: readonly string[]): Promise<void> {
+    for (const url of urls) await this.#followerOf(url).readUnshared(config);
+  }
+
+  /** Reads all series when that is due, and a last time before it lets the cluster take over. */
+  async #catchUp(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<void> {
     const isLast = state.active === undefined && (await this.#mayTakeOver(state, config, urls));
-    for (const follower of followers) await (isLast ? follower.readAll(config) : follower.follow(config));
+    for (const follower of urls.map((url) => this.#followerOf(url)))
+      if (isLast || follower.isFullReadDue) await follower.readAll(config);
     if (!isLast) return;
+    await this.#readUnshared(config, urls);
     await this.#copyAlerts(config, urls);
     const { store, clock } = this.#deps;
     await store.apply({ type: 'caughtUp', beganMs: state.beganMs, nowMs: Math.floor(clock.nowMs()) });
@@ -125,6 +137,7 @@ export class Importer {
     const targets = this.#targets.obstacles(
       surveys.flatMap((survey) => survey.targets),
       own,
+      elapsedMs,
     );
     this.#obstacles = [...groups, ...(isDue || elapsedMs > discoveryMs ? targets : [])];
     const isScraping = elapsedMs > firstScrapesMsMax || own.every(({ health }) => health !== 'unknown');

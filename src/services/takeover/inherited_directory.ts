@@ -54,7 +54,7 @@ export class InheritedDirectory {
     this.#deps = deps;
     this.#directory = directory;
     this.#modifiedMs = modifiedMs;
-    this.#thread = deps.newThread();
+    this.#thread = deps.newThread({ isBulk: true });
   }
 
   isDue({ active, directories }: TakeoverState): boolean {

@@ -9,15 +9,30 @@ test('a target is in the way until it has once been up here or down there', () =
     comparison.obstacles(
       [{ scrapePool: 'node', job: 'node', instance: 'localhost:9100', health: there }],
       [{ scrapePool: 'node', labels: { instance: 'localhost:9100' }, health: here }],
+      0,
     );
   assert.deepEqual(obstacles('up', 'unknown'), []);
-  assert.deepEqual(obstacles('up', 'down'), ['Prometheus scrapes targets that are down here: localhost:9100 (node)']);
+  assert.deepEqual(obstacles('up', 'down'), [
+    'Prometheus scrapes targets that are down here: localhost:9100 (node)',
+  ]);
   assert.deepEqual(obstacles('down', 'down'), []);
   assert.deepEqual(obstacles('up', 'down'), []);
 });
 
+test('a job stays missing while a restarted Prometheus lists no targets', () => {
+  const comparison = new TargetComparison();
+  const missing = ['Prometheus scrapes jobs that have no target here: node'];
+  assert.deepEqual(
+    comparison.obstacles([{ scrapePool: 'node', job: 'node', instance: 'a', health: 'up' }], [], 0),
+    missing,
+  );
+  assert.deepEqual(comparison.obstacles([], [], 60_000), missing);
+  assert.deepEqual(comparison.obstacles([], [], 180_000), []);
+});
+
 test('the room is that of the fullest node, for its share of the replicas', () => {
-  const node = (replicas: number, diskBytes: number) => ({ now: { replicas, diskBytes, diskLimitBytes: 1000 } }) as NodeCapacityView;
+  const node = (replicas: number, diskBytes: number) =>
+    ({ now: { replicas, diskBytes, diskLimitBytes: 1000 } }) as NodeCapacityView;
   const nodes = [node(16, 100), node(8, 800), node(0, 1000)];
   assert.equal(roomBytes({ nodes }, 32), 400);
   assert.equal(roomBytes({ nodes }, 32, 850), 200);

@@ -5,6 +5,8 @@ import type { Range } from './machine/state.ts';
 import type { SourceGroup, SourceSize, SourceTarget } from './thread/server_state.ts';
 
 const namedMax = 5;
+/** A Prometheus that has just restarted lists no targets until its discovery has run. That must not end a wait. */
+const rememberedMs = 120_000;
 /** The import leaves the rest of each disk to scrapes and compaction. */
 const diskShareMax = 0.9;
 
@@ -31,9 +33,15 @@ const nameOf = (scrapePool: string, instance = ''): string => `${instance} (${sc
 export class TargetComparison {
   /** Targets that have once been up here or down there. Without this, some flaky target would always be in the way. */
   readonly #cleared = new Set<string>();
+  /** Prometheus' targets, with the time at which it last listed each. */
+  readonly #theirs = new Map<string, { readonly target: SourceTarget; readonly listedMs: number }>();
 
   /** The jobs and targets that work on Prometheus only. */
-  obstacles(theirs: readonly SourceTarget[], own: readonly OwnTarget[]): string[] {
+  obstacles(theirs: readonly SourceTarget[], own: readonly OwnTarget[], nowMs: number): string[] {
+    for (const target of theirs)
+      this.#theirs.set(nameOf(target.scrapePool, target.instance), { target, listedMs: nowMs });
+    for (const [name, { listedMs }] of this.#theirs)
+      if (nowMs - listedMs > rememberedMs) this.#theirs.delete(name);
     const pools = new Set(own.map(({ scrapePool }) => scrapePool));
     const failing = new Set<string>();
     for (const { scrapePool, labels, health } of own) {
@@ -42,8 +50,8 @@ export class TargetComparison {
       if (health === 'down') failing.add(name);
     }
     const [jobs, targets]: [string[], string[]] = [[], []];
-    for (const { scrapePool, instance, health } of theirs) {
-      const name = nameOf(scrapePool, instance);
+    for (const [name, { target }] of this.#theirs) {
+      const { scrapePool, health } = target;
       if (!pools.has(scrapePool)) jobs.push(scrapePool);
       else if (health === 'down') this.#cleared.add(name);
       else if (failing.has(name) && !this.#cleared.has(name)) targets.push(name);

@@ -27,7 +27,7 @@ function schedulesOf(config: OwnConfig, theirs: readonly SourceGroup[]): Map<str
 }
 
 export function seamSettings(
-  { active, scrapedJobs }: TakeoverState,
+  { active, scrapedJobs, isVersion2 = false }: TakeoverState,
   config: OwnConfig,
   theirs: readonly SourceGroup[],
   isShadow: boolean,
@@ -35,6 +35,7 @@ export function seamSettings(
   const sinceMs = active?.sinceMs ?? Number.POSITIVE_INFINITY;
   return {
     scrapedJobs,
+    normalizes: isVersion2,
     schedules: schedulesOf(config, theirs),
     pushedFromMs: isShadow ? Number.POSITIVE_INFINITY : sinceMs,
     ownRulesFromMs: sinceMs + ruleStartMs,

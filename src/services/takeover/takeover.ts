@@ -8,7 +8,7 @@ import type { TakeoverView } from '../../server/api/index.ts';
 import type { ImportDeps } from './deps.ts';
 import { Importer } from './importer.ts';
 import type { InheritedDirectory } from './inherited_directory.ts';
-import { activeOn, eventsOf, type NodeView, type Observation } from './machine/observations.ts';
+import { activeOn, eventsOf, isCutOff, type NodeView, type Observation } from './machine/observations.ts';
 import { type Holder, heartbeatMs, isSameHolder, silenceMaxMs, type TakeoverState } from './machine/state.ts';
 import { takeoverProblems, takeoverView } from './view.ts';
 
@@ -161,10 +161,12 @@ export class Takeover {
     const meta = cluster.members.get(cluster.nodeId)?.meta;
     if (meta === undefined || cluster.raft.lacksQuorum || !cluster.members.hasVersion('0.10')) return;
     const self = { node: meta.id, startedAtMs: meta.startedAtMs };
-    for (const event of eventsOf(this.#nodeView())) await store.apply(event);
+    const view = this.#nodeView();
+    for (const event of eventsOf(view)) await store.apply(event);
     const mayImport = meta.role === 'node' && config() !== undefined;
     const from = store.state?.importer;
-    if (mayImport && !this.#isRunning(from))
+    if (isCutOff(store.state, view)) await store.apply({ type: 'resigned', from: self });
+    else if (mayImport && !this.#isRunning(from))
       await store.apply({ type: 'claimed', holder: self, from, urls, nowMs: Math.floor(clock.nowMs()) });
     if (signal.aborted) return;
     this.#followRole(self);

@@ -166,8 +166,8 @@ function isCanonical({ flat }: Labels): boolean {
   return flat.length > 0;
 }
 
-/** The same object if nothing changes. */
-function normalized(labels: Labels): Labels {
+/** Spells `le` and `quantile` as Prometheus 3 does when it scrapes. The same object if nothing changes. */
+export function normalized(labels: Labels): Labels {
   let result = labels;
   for (const name of numericLabels) {
     const text = labels.get(name);

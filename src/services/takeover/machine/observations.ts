@@ -1,5 +1,5 @@
 /** What one node concludes from its own requests to the servers: the events that it proposes, and whether its rules run. */
-import { next, silenceMaxMs, type TakeoverEvent, type TakeoverState } from './state.ts';
+import { heartbeatMs, next, silenceMaxMs, type TakeoverEvent, type TakeoverState } from './state.ts';
 
 /** The outcome of a node's requests to one server. */
 export interface Observation {
@@ -34,4 +34,12 @@ export function eventsOf({ observations, nowMs, upSinceMs }: NodeView): Takeover
 export function activeOn(state: TakeoverState | undefined, view: NodeView): TakeoverState['active'] {
   const expected = eventsOf(view).reduce(next, state)?.active;
   return view.hasQuorum && expected !== state?.active ? undefined : expected;
+}
+
+/** Whether other nodes get responses from a server and this node does not. It then leaves the import to them. */
+export function isCutOff(state: TakeoverState | undefined, { observations }: NodeView): boolean {
+  return observations.some(({ url, heardMs }) => {
+    const seenMs = state?.sources.find((source) => source.url === url)?.seenMs;
+    return seenMs !== undefined && seenMs - heardMs > 2 * heartbeatMs;
+  });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../lib/base/index.ts';
-import { activeOn, eventsOf, type NodeView, type Observation } from './observations.ts';
+import { activeOn, eventsOf, isCutOff, type NodeView, type Observation } from './observations.ts';
 import { isSameHolder, next, silenceMaxMs, type TakeoverEvent, type TakeoverState } from './state.ts';
 
 const url = 'http://prometheus:9090';
@@ -42,7 +42,12 @@ class Run {
   }
 
   view({ observation }: SimulatedNode): NodeView {
-    return { observations: [observation], nowMs: this.nowMs, upSinceMs: undefined, hasQuorum: this.hasQuorum };
+    return {
+      observations: [observation],
+      nowMs: this.nowMs,
+      upSinceMs: undefined,
+      hasQuorum: this.hasQuorum,
+    };
   }
 
   #propose(event: TakeoverEvent): void {
@@ -56,7 +61,8 @@ class Run {
     else if (random.below(70) === 0) this.isPrometheusUp = !this.isPrometheusUp;
     if (this.isPrometheusUp) this.aliveMs = this.nowMs;
     for (const node of this.nodes) {
-      if (hasFaults ? random.below(100) === 0 : !node.isUp) Object.assign(node, node.isUp ? { isUp: false } : this.#started());
+      if (hasFaults ? random.below(100) === 0 : !node.isUp)
+        Object.assign(node, node.isUp ? { isUp: false } : this.#started());
       if (node.isUp) this.#act(node);
     }
     this.#delayed = this.#delayed.filter(({ untilMs }) => untilMs >= this.nowMs);
@@ -70,7 +76,9 @@ class Run {
   #act(node: SimulatedNode): void {
     const { state, nowMs } = this;
     const self = { node: node.node, startedAtMs: node.startedAtMs };
-    node.observation = this.isPrometheusUp ? { url, last: 'prometheus', heardMs: nowMs } : { ...node.observation, last: 'failed' };
+    node.observation = this.isPrometheusUp
+      ? { url, last: 'prometheus', heardMs: nowMs }
+      : { ...node.observation, last: 'failed' };
     for (const event of eventsOf(this.view(node))) this.#propose(event);
     if (!this.nodes.some((one) => one.isUp && isSameHolder(one, state?.importer)))
       this.#propose({ type: 'claimed', holder: self, from: state?.importer, urls: [url], nowMs });
@@ -91,7 +99,10 @@ function check(run: Run, before: TakeoverState | undefined): void {
   const [source] = state?.sources ?? [];
   if (source !== undefined && storedFromMs > oldestMs) {
     const { minMs = Number.POSITIVE_INFINITY, maxMs = 0 } = source.missing ?? {};
-    assert.ok(minMs <= oldestMs && maxMs >= Math.min(storedFromMs - 1, startMs), 'history is missing unnoticed');
+    assert.ok(
+      minMs <= oldestMs && maxMs >= Math.min(storedFromMs - 1, startMs),
+      'history is missing unnoticed',
+    );
   }
   if (before?.active !== undefined) assert.deepEqual(state?.active, before.active);
   else if (state?.active?.cause === 'complete') assert.ok(storedFromMs <= oldestMs);
@@ -99,7 +110,8 @@ function check(run: Run, before: TakeoverState | undefined): void {
     const silenceMs = nowMs - Math.max(run.aliveMs, node.startedAtMs);
     const isActive = activeOn(state, run.view(node)) !== undefined;
     if (state?.active === undefined && silenceMs < silenceMaxMs) assert.ok(!isActive, 'rules run too early');
-    if (!run.hasQuorum && source?.seenMs !== undefined && silenceMs >= silenceMaxMs) assert.ok(isActive, 'nobody pages');
+    if (!run.hasQuorum && source?.seenMs !== undefined && silenceMs >= silenceMaxMs)
+      assert.ok(isActive, 'nobody pages');
   }
 }
 
@@ -113,12 +125,17 @@ test('whatever fails, rules start with the whole history or a minute after Prome
       const before = run.state;
       run.step(step < 300);
       check(run, before);
-      const hasNoticed = run.nodes.some((one) => one.isUp && run.nowMs - one.observation.heardMs >= silenceMaxMs);
+      const hasNoticed = run.nodes.some(
+        (one) => one.isUp && run.nowMs - one.observation.heardMs >= silenceMaxMs,
+      );
       const isWaiting = run.state?.active === undefined && run.state?.sources[0]?.seenMs !== undefined;
       overdueSteps = run.hasQuorum && hasNoticed && isWaiting ? overdueSteps + 1 : 0;
       assert.ok(overdueSteps < 10, `seed ${seed}: nobody pages`);
       if (run.state?.active?.cause === 'source_lost' && before?.active === undefined)
-        assert.ok(run.state.active.sinceMs - (before?.sources[0]?.seenMs ?? 0) >= silenceMaxMs, `seed ${seed}`);
+        assert.ok(
+          run.state.active.sinceMs - (before?.sources[0]?.seenMs ?? 0) >= silenceMaxMs,
+          `seed ${seed}`,
+        );
     }
     assert.equal(run.state?.sources[0]?.missing, undefined, `seed ${seed}: the import does not end`);
     causes.add(run.state?.active?.cause);
@@ -132,7 +149,13 @@ const after = (state: TakeoverState | undefined, ...events: TakeoverEvent[]): Ta
 const begun = (...urls: string[]): TakeoverState =>
   after(undefined, { type: 'claimed', holder, from: undefined, urls, nowMs: startMs });
 const caughtUp = { type: 'caughtUp', beganMs: startMs, nowMs: startMs } as const;
-const whole = { type: 'imported', beganMs: startMs, url, range: { minMs: 0, maxMs: startMs }, oldestMs } as const;
+const whole = {
+  type: 'imported',
+  beganMs: startMs,
+  url,
+  range: { minMs: 0, maxMs: startMs },
+  oldestMs,
+} as const;
 const done = after(begun(url), { type: 'seen', url, nowMs: startMs }, whole, caughtUp);
 
 test('a server that has never responded blocks the takeover, unless it is Torchring or an operator goes ahead', () => {
@@ -140,7 +163,12 @@ test('a server that has never responded blocks the takeover, unless it is Torchr
   assert.equal(after(begun(url), { type: 'silent', url, nowMs }, caughtUp).active, undefined);
   assert.equal(after(begun(url), { type: 'replaced', url }, caughtUp).active?.cause, 'complete');
   assert.equal(after(begun(url), { type: 'forced', nowMs }).active?.cause, 'forced');
-  const replaced = after(begun(url), { type: 'seen', url, nowMs: startMs }, { type: 'replaced', url }, caughtUp);
+  const replaced = after(
+    begun(url),
+    { type: 'seen', url, nowMs: startMs },
+    { type: 'replaced', url },
+    caughtUp,
+  );
   assert.equal(replaced.active, undefined);
   assert.equal(after(begun(url, 'http://shard-1'), whole, caughtUp).active, undefined);
 });
@@ -148,14 +176,26 @@ test('a server that has never responded blocks the takeover, unless it is Torchr
 test('rules stop again only if Prometheus has run while no node has', () => {
   const nowMs = startMs + 10 * hour;
   const again = after(done, { type: 'seen', url, nowMs, upSinceMs: nowMs - second });
-  assert.deepEqual([again.active, again.sources[0]?.missing], [undefined, { minMs: startMs - 300_000, maxMs: nowMs }]);
-  assert.equal(after(again, { ...whole, range: { minMs: 0, maxMs: nowMs } }), again, 'an import of the first attempt counts');
+  assert.deepEqual(
+    [again.active, again.sources[0]?.missing],
+    [undefined, { minMs: startMs - 300_000, maxMs: nowMs }],
+  );
+  assert.equal(
+    after(again, { ...whole, range: { minMs: 0, maxMs: nowMs } }),
+    again,
+    'an import of the first attempt counts',
+  );
 
   for (const upSinceMs of [undefined, startMs - second]) {
     const beside = after(done, { type: 'seen', url, nowMs, upSinceMs });
     assert.deepEqual([beside.active, beside.sources[0]?.missing?.maxMs], [done.active, nowMs]);
   }
-  const restarted = after(done, { type: 'seen', url, nowMs: startMs + 30 * second, upSinceMs: startMs + 20 * second });
+  const restarted = after(done, {
+    type: 'seen',
+    url,
+    nowMs: startMs + 30 * second,
+    upSinceMs: startMs + 20 * second,
+  });
   assert.equal(restarted.active, done.active);
 });
 
@@ -172,8 +212,29 @@ test('a restarted node stops its rules before the new attempt is committed', () 
   assert.equal(activeOn(done, view('torchring')), done.active);
 });
 
+test('an importer that cannot reach the server leaves its role to a node that can', () => {
+  const seen = after(begun(url), { type: 'seen', url, nowMs: startMs + 30 * second });
+  const view = (heardMs: number): NodeView => ({
+    observations: [{ url, heardMs }],
+    nowMs: startMs + hour,
+    upSinceMs: undefined,
+    hasQuorum: true,
+  });
+  assert.deepEqual(
+    [isCutOff(seen, view(startMs)), isCutOff(seen, view(startMs + 25 * second))],
+    [true, false],
+  );
+  assert.equal(after(seen, { type: 'resigned', from: { ...holder, node: 'b' } }), seen);
+  assert.equal(after(seen, { type: 'resigned', from: holder }).importer, undefined);
+});
+
 test('the history of two servers is complete with two inherited directories', () => {
-  const read = (node: string): TakeoverEvent => ({ type: 'directoryRead', beganMs: startMs, node, modifiedMs: 1 });
+  const read = (node: string): TakeoverEvent => ({
+    type: 'directoryRead',
+    beganMs: startMs,
+    node,
+    modifiedMs: 1,
+  });
   const one = after(begun(url, 'http://shard-1'), read('a'));
   assert.ok(one.sources.every(({ missing }) => missing !== undefined));
   assert.ok(after(one, read('b')).sources.every(({ missing }) => missing === undefined));

@@ -66,6 +66,8 @@ export interface TakeoverState {
   readonly directories: Readonly<Record<string, number>>;
   /** The `job` labels of the series that Prometheus scrapes. */
   readonly scrapedJobs: readonly string[];
+  /** A server is Prometheus 2, which stores `le="1"` where the cluster stores `le="1.0"`. */
+  readonly isVersion2?: boolean | undefined;
   readonly report: Report;
   /** The missing history as it was last written to the list of gaps, so that a gap that an operator has accepted stays away. */
   readonly recordedGaps?: string | undefined;
@@ -74,12 +76,8 @@ export interface TakeoverState {
 /** These name their attempt by `beganMs`, and have no effect on another. */
 export type ImportEvent =
   | { readonly type: 'imported'; readonly url: string; readonly range: Range; readonly oldestMs: number }
-  | {
-      readonly type: 'followed';
-      readonly url: string;
-      readonly range: Range;
-      readonly scrapedJobs: readonly string[];
-    }
+  | { readonly type: 'followed'; readonly url: string; readonly range: Range }
+  | { readonly type: 'surveyed'; readonly scrapedJobs: readonly string[]; readonly isVersion2?: boolean }
   | { readonly type: 'reported'; readonly report: Report }
   | { readonly type: 'gapsRecorded'; readonly gaps: string }
   | { readonly type: 'caughtUp'; readonly nowMs: number }
@@ -94,6 +92,7 @@ export type TakeoverEvent =
       readonly urls: readonly string[];
       readonly nowMs: number;
     }
+  | { readonly type: 'resigned'; readonly from: Holder }
   | { readonly type: 'readerChanged'; readonly holder: Holder | undefined; readonly from: Holder | undefined }
   /** `upSinceMs` is the start of the oldest running node. Only a node that has just started gives it. */
   | {
@@ -148,6 +147,8 @@ function claimed(
 
 function changed(state: TakeoverState, event: Exclude<TakeoverEvent, { type: 'claimed' }>): TakeoverState {
   switch (event.type) {
+    case 'resigned':
+      return isSameHolder(state.importer, event.from) ? { ...state, importer: undefined } : state;
     case 'readerChanged':
       return isSameHolder(state.reader, event.from) ? { ...state, reader: event.holder } : state;
     case 'seen':
@@ -172,10 +173,13 @@ function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
       return withSource(state, event.url, (source) => imported(source, event.range, event.oldestMs));
     case 'followed': {
       const { minMs, maxMs } = event.range;
-      const scrapedJobs = [...new Set([...state.scrapedJobs, ...event.scrapedJobs])].slice(0, jobsMax);
-      return withSource({ ...state, scrapedJobs }, event.url, (source) =>
+      return withSource(state, event.url, (source) =>
         minMs <= source.followedMs && maxMs > source.followedMs ? { ...source, followedMs: maxMs } : source,
       );
+    }
+    case 'surveyed': {
+      const scrapedJobs = [...new Set([...state.scrapedJobs, ...event.scrapedJobs])].slice(0, jobsMax);
+      return { ...state, scrapedJobs, isVersion2: state.isVersion2 || event.isVersion2 || undefined };
     }
     case 'reported':
       return { ...state, report: event.report };

@@ -10,6 +10,8 @@ export interface ThreadSettings {
   readonly server: ServerSettings;
   readonly version: string;
   readonly temporaryDirectory: string;
+  /** It imports history, which can wait for scrapes. New samples and alerts cannot, because rules need them. */
+  readonly isBulk: boolean;
 }
 
 export interface CopyRequest {

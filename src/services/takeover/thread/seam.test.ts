@@ -6,17 +6,39 @@ import { choose, neighbourMsMax, type SeamRules } from './seam.ts';
 
 const never = Number.POSITIVE_INFINITY;
 const every = (intervalMs: number, fromMs: number, toMs: number): number[] =>
-  Array.from({ length: Math.max(0, Math.floor((toMs - fromMs) / intervalMs) + 1) }, (_, i) => fromMs + i * intervalMs);
+  Array.from(
+    { length: Math.max(0, Math.floor((toMs - fromMs) / intervalMs) + 1) },
+    (_, i) => fromMs + i * intervalMs,
+  );
 
 /** The timestamps that an import of `range` adds. */
-function imported(theirs: readonly number[], stored: readonly number[], given: Partial<SeamRules>, staleMs?: number): number[] {
-  const rules = { range: { minMs: 0, maxMs: 1e6 }, nowMs: 1e9, isProduced: true, pushedFromMs: never, schedules: [], ownRulesFromMs: never, ...given };
+function imported(
+  theirs: readonly number[],
+  stored: readonly number[],
+  given: Partial<SeamRules>,
+  staleMs?: number,
+): number[] {
+  const rules = {
+    range: { minMs: 0, maxMs: 1e6 },
+    nowMs: 1e9,
+    isProduced: true,
+    pushedFromMs: never,
+    schedules: [],
+    ownRulesFromMs: never,
+    ...given,
+  };
   const within = (all: readonly number[], marginMs: number): Float64Array =>
-    Float64Array.from(all.filter((ms) => ms >= rules.range.minMs - marginMs && ms <= rules.range.maxMs + marginMs)).sort();
+    Float64Array.from(
+      all.filter((ms) => ms >= rules.range.minMs - marginMs && ms <= rules.range.maxMs + marginMs),
+    ).sort();
   const timestamps = within(theirs, 0);
   const values = new Float64Array(timestamps.length);
   if (staleMs !== undefined) setStaleNaN(values, timestamps.indexOf(staleMs));
-  const { picks } = choose({ labels: Labels.empty, timestamps, values }, within(stored, neighbourMsMax), rules);
+  const { picks } = choose(
+    { labels: Labels.empty, timestamps, values },
+    within(stored, neighbourMsMax),
+    rules,
+  );
   return picks.map((at) => timestamps[at] as number);
 }
 
@@ -28,13 +50,20 @@ test('a series that both systems scrape has neither a hole nor doubled samples, 
     const theirs = every(intervalMs, random.below(intervalMs), endMs);
     const holeMs = beganMs + 300_000 + random.below(600_000);
     const holeEndMs = holeMs + random.below(200_000);
-    const ours = every(intervalMs, beganMs + random.below(intervalMs), endMs).filter((ms) => ms < holeMs || ms > holeEndMs);
+    const ours = every(intervalMs, beganMs + random.below(intervalMs), endMs).filter(
+      (ms) => ms < holeMs || ms > holeEndMs,
+    );
     const added: number[] = [];
     // The importer divides a range where a block ends.
     const boundaryMs = beganMs + random.below(1_000_000);
     const read = (minMs: number, maxMs: number): void => {
       const isDivided = minMs < boundaryMs && boundaryMs <= maxMs;
-      for (const range of isDivided ? [{ minMs: boundaryMs, maxMs }, { minMs, maxMs: boundaryMs - 1 }] : [{ minMs, maxMs }]) {
+      for (const range of isDivided
+        ? [
+            { minMs: boundaryMs, maxMs },
+            { minMs, maxMs: boundaryMs - 1 },
+          ]
+        : [{ minMs, maxMs }]) {
         // The newest scrape may not be stored yet.
         const stored = [...ours.filter((ms) => ms < maxMs - intervalMs / 2), ...added];
         added.push(...imported(theirs, stored, { range, nowMs: maxMs }));
@@ -44,7 +73,11 @@ test('a series that both systems scrape has neither a hole nor doubled samples, 
     for (let nowMs = beganMs; nowMs < endMs; nowMs += 60_000) read(nowMs - 300_000, nowMs + 60_000);
     const all = [...ours, ...added].sort((a, b) => a - b);
     const distances = all.slice(1).map((ms, i) => ms - (all[i] as number));
-    assert.deepEqual(all.filter((ms) => ms < beganMs - intervalMs), theirs.filter((ms) => ms < beganMs - intervalMs), `seed ${seed}`);
+    assert.deepEqual(
+      all.filter((ms) => ms < beganMs - intervalMs),
+      theirs.filter((ms) => ms < beganMs - intervalMs),
+      `seed ${seed}`,
+    );
     assert.ok(Math.max(...distances) <= 2 * intervalMs, `seed ${seed} has a hole`);
     // A scrape that is not stored yet can get a neighbour at the start, after the hole and after the boundary.
     assert.ok(all.length <= theirs.length + 4, `seed ${seed} has ${all.length} samples for ${theirs.length}`);

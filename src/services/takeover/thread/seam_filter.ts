@@ -1,4 +1,5 @@
 /** Compares the series of an import with those that the cluster has, in batches, and passes on the samples to store. */
+import { normalized } from '../../../bulk/migrate/index.ts';
 import {
   isStaleAt,
   matchersCovering,
@@ -22,6 +23,8 @@ const none = new Float64Array(0);
 
 export interface SeamSettings extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs'> {
   readonly scrapedJobs: readonly string[];
+  /** Spell `le` and `quantile` of scraped and recorded series as the cluster does, so that each series continues. */
+  readonly normalizes: boolean;
   /** By the metric that the rules store. */
   readonly schedules: ReadonlyMap<string, readonly RuleSchedule[]>;
 }
@@ -50,8 +53,9 @@ export class SeamFilter {
     let batch: SeriesColumns[] = [];
     let samples = 0;
     const names = new Set<string>();
-    for await (const series of all) {
-      if (series.timestamps.length === 0) continue;
+    for await (const given of all) {
+      if (given.timestamps.length === 0) continue;
+      const series = this.#normalized(given);
       const shard = this.#cluster.shardOf(series.labels);
       if (!hasSamples.has(shard)) hasSamples.set(shard, await this.#hasSamples(shard, range));
       // Most of the history is older than anything that the cluster has.
@@ -68,6 +72,14 @@ export class SeamFilter {
       names.clear();
     }
     yield* this.#chosen(batch, range);
+  }
+
+  #normalized(series: SeriesColumns): SeriesColumns {
+    const { normalizes, schedules } = this.#settings;
+    const { labels } = series;
+    if (!normalizes) return series;
+    const isProduced = this.#scrapedJobs.has(labels.get('job')) || schedules.has(labels.metricName);
+    return isProduced ? { ...series, labels: normalized(labels) } : series;
   }
 
   async #hasSamples(shard: number, { minMs, maxMs }: Range): Promise<boolean> {

@@ -22,6 +22,7 @@ export interface SourceGroup {
 export interface Survey {
   readonly targets: readonly SourceTarget[];
   readonly groups: readonly SourceGroup[];
+  readonly isVersion2: boolean;
 }
 
 export interface SourceSize {
@@ -68,7 +69,9 @@ export async function surveyOf(server: Server, signal: AbortSignal): Promise<Sur
     activeTargets: readonly { scrapePool: string; health: string; labels: Texts }[];
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
+  const { version } = (await server.data('/api/v1/status/buildinfo', {}, signal)) as { version?: string };
   return {
+    isVersion2: version?.startsWith('2.') === true,
     targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
       scrapePool,
       job,

@@ -1,5 +1,5 @@
 /** A thread that reads from Prometheus and writes to the cluster. It is ended from outside, which also cancels its tasks. */
-import { constants, setPriority } from 'node:os';
+import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
 import { copyHistory, SourceServer } from '../../../bulk/migrate/index.ts';
@@ -64,7 +64,8 @@ const tasks: Tasks = {
 };
 
 // On Linux this affects the calling thread alone, so scrapes get the CPU first.
-if (process.platform === 'linux') setPriority(constants.priority.PRIORITY_LOW);
+if (settings.isBulk && process.platform === 'linux')
+  setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
 
 parentPort?.on('message', (message: ToThread) => {
   const { id } = message;
