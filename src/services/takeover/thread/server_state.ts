@@ -64,14 +64,19 @@ async function groupsOf(
   return groups ?? [];
 }
 
+/** Some packages are built without a version. Prometheus 3 needs Go 1.22. */
+function isVersion2({ version = '', goVersion = '' }: Partial<Texts>): boolean {
+  return version === '' ? Number(/^go1\.(\d+)/.exec(goVersion)?.[1]) < 22 : version.startsWith('2.');
+}
+
 export async function surveyOf(server: Server, signal: AbortSignal): Promise<Survey> {
   const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal)) as {
     activeTargets: readonly { scrapePool: string; health: string; labels: Texts }[];
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
-  const { version } = (await server.data('/api/v1/status/buildinfo', {}, signal)) as { version?: string };
+  const build = (await server.data('/api/v1/status/buildinfo', {}, signal)) as Partial<Texts>;
   return {
-    isVersion2: version?.startsWith('2.') === true,
+    isVersion2: isVersion2(build),
     targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
       scrapePool,
       job,
