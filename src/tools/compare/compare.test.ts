@@ -12,7 +12,7 @@ function server(url: string, extra: LabelSet, strayJobs: readonly string[]): Cli
   const dataOf = (path: string, form = new URLSearchParams()): unknown => {
     if (path.startsWith('label/')) return names;
     if (!path.startsWith('query')) return {};
-    if (form.get('query') === 'time()') return { result: [7200, '7200'] };
+    if (path.startsWith('query?query=time')) return { result: [7200, '7200'] };
     const name = /\b[abc]\b/.exec(form.get('query') ?? '')?.[0];
     const point = [Number(form.get('time') ?? form.get('start')), '1'];
     const metrics = [
