@@ -1,5 +1,10 @@
+/** What the tests of `torchring import` run beside the servers. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { createServer, type RequestListener } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { currentProgram } from '../../harness/node.ts';
+import type { Cleanup } from '../../harness/nodes.ts';
 
 /** Runs the command line, with the progress of imports in `stateHome`. */
 export function torchring(
@@ -12,4 +17,12 @@ export function torchring(
       resolve({ code: failure?.code ?? 0, out, error }),
     );
   });
+}
+
+/** Resolves with its host and port. */
+export async function serve(context: Cleanup, listener: RequestListener): Promise<string> {
+  const server = createServer(listener).listen(0, '127.0.0.1');
+  context.after(() => server.close().closeAllConnections());
+  await once(server, 'listening');
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }

@@ -1,9 +1,7 @@
 /** `torchring import` and `torchring export` between a real Prometheus and three nodes, compared bit for bit. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
 import { cpSync, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
-import { createServer, type RequestListener, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { request } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { read } from '../../../src/bulk/migrate/testing/directories.ts';
@@ -16,18 +14,11 @@ import {
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { api } from '../../compatibility/peers/compare.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
-import { type Cleanup, startCluster, testDirectory } from '../../harness/nodes.ts';
-import { torchring } from './command.ts';
+import { startCluster, testDirectory } from '../../harness/nodes.ts';
+import { serve, torchring } from './command.ts';
 import { readRaw, startPrometheus, writeHistory } from './history.ts';
 
 const hourMs = 3_600_000;
-
-async function serve(context: Cleanup, listener: RequestListener): Promise<string> {
-  const server = createServer(listener).listen(0, '127.0.0.1');
-  context.after(() => server.close().closeAllConnections());
-  await once(server, 'listening');
-  return `127.0.0.1:${(server.address() as AddressInfo).port}`;
-}
 
 const grouped = (count: number) => count.toLocaleString('en-US');
 

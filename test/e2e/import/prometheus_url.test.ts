@@ -1,5 +1,6 @@
 /** Imports from a real Prometheus over HTTP, by remote read and by queries, compared bit for bit. */
 import assert from 'node:assert/strict';
+import { request } from 'node:http';
 import { test } from 'node:test';
 import { copyHistory, readServerSettings, SourceServer } from '../../../src/bulk/migrate/index.ts';
 import {
@@ -9,13 +10,14 @@ import {
   sampleCount,
 } from '../../../src/bulk/migrate/testing/raw_samples.ts';
 import { ApiClient } from '../../../src/cli/client/api_client.ts';
+import { decodeReadRequest } from '../../../src/formats/remote/index.ts';
 import { systemClock } from '../../../src/lib/base/index.ts';
 import { Labels, type SeriesColumns, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { ClusterApi } from '../../../src/storage/transfer/index.ts';
 import { skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 import { startAdminCluster } from '../transfer/samples.ts';
-import { torchring } from './command.ts';
+import { serve, torchring } from './command.ts';
 import { post, readRaw, startPrometheus, writeHistory } from './history.ts';
 
 const hourMs = 3_600_000;
@@ -66,6 +68,41 @@ test('history moves from the URL of a Prometheus into a cluster', {
     const range = [`--start=${startMs / 1000}`, `--end=${endMs / 1000}`];
     const compared = await torchring(work, 'compare', '--exact', ...range, prometheus.url, node.url);
     assert.equal(compared.code, 0, compared.out + compared.error);
+  });
+
+  await context.test('an import that the source stops is resumed', async () => {
+    let isRefusing = true;
+    const proxy = await serve(context, async (incoming, response) => {
+      const { method, headers, url } = incoming;
+      const body = Buffer.concat(await incoming.toArray());
+      const [query] = url === '/api/v1/read' ? decodeReadRequest(body, {}).queries : [];
+      if (isRefusing && query !== undefined && query.fromMs <= startMs)
+        return void response.writeHead(403).end('the token has expired');
+      request(`${prometheus.url}${url}`, { method, headers }, (result) =>
+        result.pipe(response.writeHead(result.statusCode ?? 500, result.headers)),
+      ).end(body);
+    });
+    const words = [
+      proxy,
+      `--url=${node.url}`,
+      '--match={job="app"}',
+      '--label=job=resumed',
+      `--end=${endMs / 1000}`,
+    ];
+    const stopped = await torchring(work, 'import', 'remote-read', ...words);
+    assert.equal(stopped.code, 1);
+    assert.match(stopped.error, /403 Forbidden: the token has expired. Run the same command again/);
+    isRefusing = false;
+    const { code, out, error } = await torchring(work, 'import', 'remote-read', ...words);
+    assert.equal(code, 0, error);
+    assert.match(out, /, 0 already in the cluster.\nAn earlier run had imported/);
+    assertSameSamples(
+      await readRaw(node.url, 'resumed'),
+      relabeled(
+        filtered(expected, (series) => series.includes('job="app"')),
+        'resumed',
+      ),
+    );
   });
 
   await context.test('a selector names stored labels, and external labels can be kept', async () => {
