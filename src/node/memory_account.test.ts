@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reclaimRoomFor, roomFor } from '../lib/base/index.ts';
-import { Reservation } from '../lib/promql/index.ts';
+import { type MemoryUser, Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import { MemoryAccount } from './memory_account.ts';
 import { defaultBudgets } from './memory_budgets.ts';
@@ -9,19 +9,19 @@ import { ledgerTable } from './read_ledger.ts';
 
 const mebibyte = 2 ** 20;
 
-const reserve = (account: MemoryAccount, isEssential = false): Reservation =>
+const reserve = (account: MemoryAccount, user: MemoryUser = 'query'): Reservation =>
   new Reservation(
     {
       addPending: (bytes) => account.ledger.addPending(bytes),
       addHeld: (bytes) => account.ledger.addHeld(bytes),
-      refusal: (bytes) => account.refusal(bytes, isEssential),
+      refusal: (bytes) => account.refusal(bytes, user),
     },
-    isEssential,
+    user,
   );
 
 /** Whether a read could take so many MiB. */
-function fits(account: MemoryAccount, work: 'queries' | 'essential', mebibytes: number): boolean {
-  const reservation = reserve(account, work === 'essential');
+function fits(account: MemoryAccount, user: MemoryUser, mebibytes: number): boolean {
+  const reservation = reserve(account, user);
   reservation.release();
   try {
     reservation.take(mebibytes * mebibyte);
@@ -50,9 +50,9 @@ function nodeWith(vacatedMebibytes = 0) {
     Object.assign(process, now);
     clock.advance(1_000);
     const refused = [
-      !fits(account, 'queries', 1) && 'queries',
+      !fits(account, 'query', 1) && 'queries',
       reclaimRoomFor('growth', account) <= 0 && 'series',
-      !fits(account, 'essential', 1) && 'rules',
+      !fits(account, 'rule', 1) && 'rules',
     ];
     return refused.filter(Boolean).join();
   };
@@ -88,13 +88,13 @@ test('what one worker has reserved is not free for another, and counts once when
   const { a, b, process } = workers();
   const read = reserve(a);
   read.take(15 * mebibyte);
-  assert.deepEqual([fits(b, 'queries', 8), fits(b, 'queries', 10)], [true, false]);
+  assert.deepEqual([fits(b, 'query', 8), fits(b, 'query', 10)], [true, false]);
   process.used += 15;
   read.take(mebibyte);
-  assert.deepEqual([fits(b, 'queries', 7), fits(b, 'queries', 9)], [true, false]);
+  assert.deepEqual([fits(b, 'query', 7), fits(b, 'query', 9)], [true, false]);
   process.used -= 15;
   read.release();
-  assert.equal(fits(b, 'queries', 23), true);
+  assert.equal(fits(b, 'query', 23), true);
 });
 
 test('responses that are still arriving stay reserved while their read grows', () => {
@@ -129,7 +129,18 @@ test('new series may use up to 8% that queries hold, until five seconds after th
   assert.deepEqual([usedAt(90, 1_000), b.mustQueriesGiveWay], [82, true]);
   assert.throws(() => read.take(0), /close to its memory limit/);
   read.release();
-  assert.deepEqual([usedAt(90, 3_000), usedAt(90, 2_500)], [82, 90]);
+  assert.deepEqual([usedAt(86, 3_000), usedAt(86, 2_500)], [78, 86]);
+});
+
+test('finished queries do not count once a collection has left the node above 88%', () => {
+  const { a, b, clock, process } = workers();
+  const read = reserve(a);
+  read.take(20 * mebibyte);
+  read.release();
+  process.used = 90;
+  clock.advance(500);
+  a.reclaim();
+  assert.equal(b.usedBytes / mebibyte, 90);
 });
 
 test('queries in all workers give way to a rule that needs their memory, and to no other', () => {
@@ -138,15 +149,15 @@ test('queries in all workers give way to a rule that needs their memory, and to 
   read.take(20 * mebibyte);
   process.used = 80;
   read.settle();
-  assert.throws(() => reserve(b, true).take(19 * mebibyte), { isBehindQueries: false });
-  assert.deepEqual([fits(b, 'essential', 15), fits(a, 'queries', 1)], [true, true]);
-  assert.throws(() => reserve(b, true).take(17 * mebibyte), { isBehindQueries: true });
+  assert.throws(() => reserve(b, 'rule').take(19 * mebibyte), { isBehindQueries: false });
+  assert.deepEqual([fits(b, 'rule', 7), fits(a, 'query', 1)], [true, true]);
+  assert.throws(() => reserve(b, 'rule').take(17 * mebibyte), { isBehindQueries: true });
   assert.throws(() => read.take(mebibyte), /close to its memory limit/);
   read.release();
   process.used = 60;
-  assert.equal(fits(b, 'essential', 17), true);
+  assert.equal(fits(b, 'rule', 17), true);
   clock.advance(6_000);
-  assert.equal(fits(a, 'queries', 1), true);
+  assert.equal(fits(a, 'query', 1), true);
 });
 
 test('memory is collected and returned when large queries pause, and never by a reading', () => {
@@ -167,16 +178,22 @@ test('memory is collected and returned when large queries pause, and never by a 
 test('where freed buffers can be trimmed, queries get only the room that the trim makes', () => {
   const { a, process } = workers();
   Object.assign(process, { used: 83, buffers: 20 });
-  assert.equal(fits(a, 'queries', 0.5), true);
+  assert.equal(fits(a, 'query', 0.5), true);
   process.buffers = 0;
-  assert.deepEqual([fits(a, 'queries', 0.5), process.calls], [true, []]);
-  assert.deepEqual([fits(a, 'queries', 3), process.calls[0]], [false, 'trim']);
+  assert.deepEqual([fits(a, 'query', 0.5), process.calls], [true, []]);
+  assert.deepEqual([fits(a, 'query', 3), process.calls[0]], [false, 'trim']);
 });
 
 test('a rule cannot take all that is free at once', () => {
   const { account, process } = nodeWith();
   process.used = 36;
-  assert.deepEqual([fits(account, 'essential', 29), fits(account, 'essential', 31)], [true, false]);
+  assert.deepEqual([fits(account, 'rule', 29), fits(account, 'rule', 31)], [true, false]);
+});
+
+test('the new alerts of a storm stop earlier than the queries of rules', () => {
+  const { account, process } = nodeWith();
+  process.used = 80;
+  assert.deepEqual([fits(account, 'rule', 5), fits(account, 'new alerts', 5)], [true, false]);
 });
 
 test('a full heap refuses queries before rules', () => {
@@ -187,7 +204,7 @@ test('a full heap refuses queries before rules', () => {
 test('caches give way to work, and only then', () => {
   const { account, process, refusedAt } = nodeWith();
   assert.deepEqual([refusedAt({ used: 60, cached: 20 }), process.cached], ['', 20]);
-  assert.deepEqual([fits(account, 'queries', 10), process.cached], [true, 0]);
+  assert.deepEqual([fits(account, 'query', 10), process.cached], [true, 0]);
 });
 
 test('a full node collects rarely, but before its garbage has filled a margin', () => {

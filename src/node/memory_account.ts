@@ -10,6 +10,7 @@ import {
   type Capacity,
   type Clock,
   collectAfterRead,
+  hurryLongWork,
   type MemoryClass,
   type MemoryUse,
   marginBytes,
@@ -17,7 +18,7 @@ import {
   roomFor,
   type Timer,
 } from '../lib/base/index.ts';
-import type { MemoryRefusal } from '../lib/promql/index.ts';
+import type { MemoryRefusal, MemoryUser } from '../lib/promql/index.ts';
 import { returnFreedMemory } from './allocator.ts';
 import { freeMemoryBytes } from './free_memory.ts';
 import { type LedgerRow, type LedgerTable, ledgerTable, ReadLedger } from './read_ledger.ts';
@@ -169,7 +170,10 @@ export class MemoryAccount implements MemoryUse {
     this.ledger = new ReadLedger(row, {
       clock,
       garbageBytesMax: marginBytes(capBytes),
-      onPeriod: (takenBytes) => this.#collectAfterQueries(takenBytes),
+      onPeriod: (takenBytes) => {
+        this.#hurryQueries();
+        this.#collectAfterQueries(takenBytes);
+      },
     });
   }
 
@@ -215,13 +219,23 @@ export class MemoryAccount implements MemoryUse {
    * Decides by a new reading whether a read may allocate `bytes`, which it has already added to the ledger's pending bytes.
    * Caches and garbage are freed before a refusal.
    */
-  refusal(bytes: number, isEssential: boolean): MemoryRefusal | undefined {
-    if (!isEssential && this.ledger.isRuleWaiting) return 'full';
-    const decide = () => (isEssential ? this.#refusalOfRule(bytes) : this.#refusalOfQuery());
+  refusal(bytes: number, user: MemoryUser): MemoryRefusal | undefined {
+    if (user === 'query' && this.ledger.isRuleWaiting) return 'full';
+    // A storm's alerts stay for many minutes. They stop where fast-growing series do, so that other rules can still run.
+    const work = user === 'rule' ? 'essential' : 'growth';
+    const decide = () => (user === 'query' ? this.#refusalOfQuery() : this.#refusalOfRule(bytes, work));
     let refusal = decide();
     if (refusal !== undefined && this.#free()) refusal = decide();
-    if (refusal === 'queries') this.ledger.noteWaitingRule();
+    if (refusal === 'queries') {
+      this.ledger.noteWaitingRule();
+      this.#hurryQueries();
+    }
     return refusal;
+  }
+
+  /** A query is refused when it next asks for memory. Behind rules and ingestion, it could wait a long time for that turn. */
+  #hurryQueries(): void {
+    if (this.ledger.holdsMemory && this.mustQueriesGiveWay) hurryLongWork(this.#clock);
   }
 
   #refusalOfQuery(): MemoryRefusal | undefined {
@@ -229,13 +243,12 @@ export class MemoryAccount implements MemoryUse {
     return fits && this.#process.heapShare() <= heapShareMax.queries ? undefined : 'full';
   }
 
-  #refusalOfRule(bytes: number): MemoryRefusal | undefined {
+  #refusalOfRule(bytes: number, work: MemoryClass): MemoryRefusal | undefined {
     const { queryBytes } = this.#read();
-    const roomBytes = this.#room('essential') - (this.ledger.pendingBytes - bytes);
-    // Only 4% of the limit is left when rules have taken their room, so one allocation gets at most half of that room.
-    if (2 * bytes >= roomBytes + queryBytes) return 'full';
-    if (bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
-    return queryBytes > 0 ? 'queries' : 'full';
+    const roomBytes = this.#room(work) - (this.ledger.pendingBytes - bytes);
+    // Estimates leave out garbage, and little is left behind a rule, so one allocation gets at most half of the room.
+    if (2 * bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
+    return queryBytes > 0 && 2 * bytes < roomBytes + queryBytes ? 'queries' : 'full';
   }
 
   /** By the latest reading, in which the memory of queries counts as used. */
@@ -248,6 +261,7 @@ export class MemoryAccount implements MemoryUse {
   }
 
   #read(): Reading {
+    const { queryBytes } = this.ledger;
     const [residentBytes, { limitBytes }] = [this.#process.usedBytes(), this];
     // Vacated memory counts as free, or a node that has given shards away would stay full. Only new series can reuse it,
     // so it counts for no more than the memory that is really free.
@@ -255,7 +269,7 @@ export class MemoryAccount implements MemoryUse {
     const usedBytes = residentBytes - Math.min(this.slack.vacatedBytes(), residentBytes / 2, freeBytes);
     const roomBytes = roomFor('queries', { limitBytes, usedBytes });
     const untilMs = this.#clock.monotonicMs() + reuseMsOf(roomBytes, reuseMs.used);
-    this.#reading = { usedBytes, queryBytes: Math.min(this.ledger.queryBytes, usedBytes), untilMs };
+    this.#reading = { usedBytes, queryBytes: Math.min(queryBytes, usedBytes), untilMs };
     return this.#reading;
   }
 
@@ -286,7 +300,7 @@ export class MemoryAccount implements MemoryUse {
     this.slack.dropCaches?.();
     const isBegun = this.#process.collect() === 'begun';
     if (isBegun) this.#trimLater();
-    else this.#process.trim?.();
+    else this.#trim();
     const spacingMs = isBegun
       ? backgroundSpacingMs
       : (this.#clock.monotonicMs() - startMs) * collectionSpacing;
@@ -305,10 +319,17 @@ export class MemoryAccount implements MemoryUse {
     this.#trimLater();
   }
 
+  /** Call after a collection. Queries stop at 84%, so their garbage cannot be the reason if the node is still above 88%. */
+  #trim(): void {
+    if (this.#process.trim?.() !== true) return;
+    this.#read();
+    if (this.#room('growth') <= 0) this.ledger.forgetGarbage();
+  }
+
   #trimLater(): void {
     this.#trimTimer ??= this.#clock.after(backgroundCollectionMs, () => {
       this.#trimTimer = undefined;
-      this.#process.trim?.();
+      this.#trim();
     });
   }
 }

@@ -82,6 +82,17 @@ export class ReadLedger {
     this.#publish();
   }
 
+  /** Whether the queries of this thread hold memory now. */
+  get holdsMemory(): boolean {
+    return this.#heldBytes >= 1;
+  }
+
+  /** Stops counting the memory of this thread's finished queries, because it has been collected. */
+  forgetGarbage(): void {
+    for (const period of this.#periods) Object.assign(period, { peakBytes: this.#heldBytes, takenBytes: 0 });
+    this.#publish();
+  }
+
   noteWaitingRule(): void {
     this.#period().isRuleWaiting = true;
     this.#publish();

@@ -60,7 +60,7 @@ const entranceOf = (entriesMax: number, deps: RuleSourcesDeps): QueryEntrance =>
 
 export interface RuleSourcesDeps {
   readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads'>;
-  readonly engine: Pick<Engine, 'memoryFor'>;
+  readonly engine: Pick<Engine, 'memoryFor' | 'requireMemory'>;
   readonly router: Pick<Router, 'ingest'>;
   readonly view: ClusterView;
   /** Delays a query until the worker has reported any data that it lost. */
@@ -79,8 +79,8 @@ export class RuleSources {
   readonly #accounting: QueryAccounting;
   readonly #table: TableCheck;
   readonly #disks: FullDisks;
-  readonly #alertMemory = new AlertMemory((bytes) =>
-    this.#deps.engine.memoryFor({ isEssential: true })(bytes),
+  readonly #alertMemory = new AlertMemory((bytes, kind) =>
+    this.#deps.engine.requireMemory(kind === 'new' ? 'new alerts' : 'rule', bytes),
   );
   #options: Pick<RuleOptions, 'queryConcurrencyMax' | 'hasQueryLog'> = {
     queryConcurrencyMax: 0,

@@ -2,29 +2,35 @@
  * Checks that the alerts of a worker's large rules fit in memory together. Alerts show in the resident memory only once they are
  * stored, so two rules that begin at once would otherwise both find the same free memory.
  */
-import { errorText } from '../../lib/base/index.ts';
 import { alertBytes } from './alert.ts';
 import { AlertMemoryError } from './errors.ts';
 
+/**
+ * A rule claims `results` before it expands its templates. It claims `new` for the alerts that it did not have before, each of
+ * which takes as much again for its two series, its Raft entry and the leader's copy.
+ */
+export type AlertClaim = 'results' | 'new';
+
 export class AlertMemory {
-  readonly #require: (bytes: number) => void;
-  readonly #claims = new Set<{ readonly alerts: number }>();
+  readonly #require: (bytes: number, kind: AlertClaim) => void;
+  readonly #claims = new Set<{ readonly kind: AlertClaim; readonly alerts: number }>();
 
   /** `require` throws unless so many bytes are free. */
-  constructor(require: (bytes: number) => void) {
+  constructor(require: (bytes: number, kind: AlertClaim) => void) {
     this.#require = require;
   }
 
   /** Throws AlertMemoryError. The claim ends when the alerts are stored, and so have taken their memory. */
-  claim(alerts: number, stored: Promise<void>): void {
+  claim(kind: AlertClaim, alerts: number, stored: Promise<void>): void {
+    let all = alerts;
     // Each other claim counts at most as much as this one, so that a storm does not fail a smaller rule.
-    const all = [...this.#claims].reduce((sum, other) => sum + Math.min(other.alerts, alerts), alerts);
+    for (const other of this.#claims) if (other.kind === kind) all += Math.min(other.alerts, alerts);
     try {
-      this.#require(all * alertBytes);
+      this.#require(all * alertBytes, kind);
     } catch (error) {
-      throw new AlertMemoryError(alerts, errorText(error));
+      throw new AlertMemoryError(alerts, error);
     }
-    const claim = { alerts };
+    const claim = { kind, alerts };
     this.#claims.add(claim);
     void stored.then(() => this.#claims.delete(claim));
   }

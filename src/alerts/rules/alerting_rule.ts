@@ -71,6 +71,8 @@ export interface EvaluationContext extends HoldContext {
   readonly isReplay?: boolean;
   /** Starts memory accounting for the alerts. Default: no limit. */
   readonly beginCharge?: (() => ReadBudget['charge']) | undefined;
+  /** Set for a large result. Rejects with AlertMemoryError unless so many new alerts fit in memory. */
+  readonly claimNew?: (alerts: number) => Promise<void>;
   /** Called for each label and annotation that was expanded. */
   readonly noteExpansion?: (isGood: boolean) => void;
 }
@@ -183,6 +185,7 @@ export class AlertingRule {
       throw new PartialDataError(response.warnings);
     }
     const found = await this.#foundAlerts(response.vector, context);
+    if (context.claimNew !== undefined) await context.claimNew(await this.#countNew(found, context));
     this.hold.release(this.#active.values(), found, this.config, context);
     const ending = this.alerts.filter(
       (alert) =>
@@ -245,6 +248,14 @@ export class AlertingRule {
     return samples;
   }
 
+  async #countNew(found: ReadonlyMap<string, Alert>, context: EvaluationContext): Promise<number> {
+    let count = 0;
+    await forEachPaced(found, context, ([key]) => {
+      if (!this.#active.has(key)) count++;
+    });
+    return count;
+  }
+
   #merge(key: string, found: Alert): void {
     const known = this.#active.get(key);
     if (known !== undefined && known.state !== 'inactive') {
@@ -274,7 +285,7 @@ export class AlertingRule {
       try {
         charge?.(bytes);
       } catch (error) {
-        throw new AlertMemoryError(vector.length, errorText(error));
+        throw new AlertMemoryError(vector.length, error);
       }
     };
     // All at once, so that a rule that cannot fit fails before it has spent any time on templates.

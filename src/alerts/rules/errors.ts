@@ -1,4 +1,4 @@
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, errorText } from '../../lib/base/index.ts';
 import { QueryError } from '../../lib/promql/index.ts';
 
 export class DuplicateLabelsError extends CodedError {
@@ -18,8 +18,8 @@ export class RuleLimitError extends CodedError {
 
 export class AlertMemoryError extends CodedError {
   override readonly name = 'AlertMemoryError';
-  constructor(count: number, reason: string) {
-    super('alert_memory', `the rule's ${count} alerts do not fit in memory: ${reason}`);
+  constructor(count: number, cause: unknown) {
+    super('alert_memory', `the rule's ${count} alerts do not fit in memory: ${errorText(cause)}`, { cause });
   }
 }
 

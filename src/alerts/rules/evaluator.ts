@@ -4,7 +4,9 @@
  */
 import { errorText } from '../../lib/base/index.ts';
 import { isHeartbeat } from '../../lib/model/index.ts';
+import { onceQueriesGiveWay } from '../../lib/promql/index.ts';
 import type { Alert } from './alert.ts';
+import type { AlertClaim } from './alert_memory.ts';
 import type { AlertRecovery } from './alert_recovery.ts';
 import type { AlertSender } from './alert_sender.ts';
 import { AlertingRule, type EvaluationContext, responseOf } from './alerting_rule.ts';
@@ -181,6 +183,12 @@ export class Evaluator {
     return response;
   }
 
+  async #claim(kind: AlertClaim, alerts: number, { signal, stored }: Step): Promise<void> {
+    const { clock, alertMemory } = this.#deps;
+    if (stored !== undefined && alerts > smallAlertsMax)
+      await onceQueriesGiveWay(clock, signal, () => alertMemory.claim(kind, alerts, stored));
+  }
+
   /** Rejects only when aborted. */
   async #apply(run: RuleRun, pending: Promise<QueryResponse>, step: Step): Promise<void> {
     const { clock, metrics } = this.#deps;
@@ -191,8 +199,11 @@ export class Evaluator {
     try {
       const response = await pending;
       const { length } = response.vector;
-      if (step.stored && length > smallAlertsMax) this.#deps.alertMemory.claim(length, step.stored);
-      run.samples = await rule.evaluate(this.#ruleContext(rule, response, step));
+      const isLarge = step.stored !== undefined && length > smallAlertsMax;
+      if (isLarge) await this.#claim('results', length, step);
+      const context = this.#ruleContext(rule, response, step);
+      const claimNew = (alerts: number): Promise<void> => this.#claim('new', alerts, step);
+      run.samples = await rule.evaluate(isLarge ? { ...context, claimNew } : context);
       // The rule may read its own earlier steps.
       if (rule instanceof RecordingRule && (await this.#missedSteps?.catchUpRule(rule, slotMs, signal)))
         run.samples = await rule.evaluate(this.#context(slotMs, signal));

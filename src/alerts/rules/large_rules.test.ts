@@ -208,6 +208,22 @@ test('storms that begin together share the free memory, and leave room for a sma
   assert.deepEqual(firing(), [3_000, 3_000, 1_500]);
 });
 
+test('without memory for thousands of new alerts, a large rule still evaluates the ones that it has', async () => {
+  let hasRoom = true;
+  const alertMemory = new AlertMemory((_, kind) => assert.ok(hasRoom || kind === 'results', 'no memory'));
+  const world = new RuleWorld();
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Down' })]), {}, { alertMemory });
+  const firing = [];
+  for (const [step, series] of [3_000, 3_500, 6_000].entries()) {
+    world.answers.set('up == 0', seriesOf(series));
+    await world.at(group, step * minute);
+    firing.push(firingIn(group).length);
+    hasRoom = false;
+  }
+  assert.deepEqual(firing, [3_000, 3_500, 3_500]);
+  assert.match(group.rules[0]?.status.lastError ?? '', /2500 alerts do not fit in memory/);
+});
+
 test('a reload stops the posts of the replaced rule, and its successor sends the rest', async () => {
   const storm = new Storm();
   storm.series = 4_000;

@@ -56,7 +56,7 @@ export {
 } from './metrics.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export type { Destination, OutsideWork } from './outside_work.ts';
-export { nextTurn, Pace, sharedTurn } from './pace.ts';
+export { hurryLongWork, nextTurn, Pace, sharedTurn } from './pace.ts';
 export { forEachPaced, runPaced } from './paced.ts';
 export { predecessors } from './pairing.ts';
 export { type OnRefusal, refusalReporter } from './pool_refusals.ts';

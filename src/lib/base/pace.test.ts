@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { systemClock } from './clock.ts';
-import { Pace } from './pace.ts';
+import { hurryLongWork, Pace } from './pace.ts';
 
 test('other events come in after each slice, however many work, and all have their turns', async () => {
   const order: string[] = [];
@@ -39,6 +39,13 @@ beforeEach(() => {
 });
 
 const newPace = (isUrgent = false): Pace => new Pace(clock, new AbortController().signal, isUrgent);
+
+test('work that is hurried goes ahead of urgent work', async () => {
+  clock = { ...systemClock, monotonicMs: () => 0 };
+  hurryLongWork(clock);
+  const order = await orderOf({ a: { pace: newPace(), slices: 3 }, U: { pace: newPace(true), slices: 2 } });
+  assert.equal(order, 'aaaUU');
+});
 
 test('urgent work goes first, and leaves every fourth turn to the rest', async () => {
   clock = { ...systemClock, monotonicMs: () => 0 };

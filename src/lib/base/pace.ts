@@ -49,6 +49,8 @@ class Turns {
   #urgentSinceMs: number | undefined;
   /** Small work that has waited for a long urgent slice goes first until this time. */
   #owedUntilMs = Number.NEGATIVE_INFINITY;
+  /** Long work goes first until this time. */
+  #hurriedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -94,6 +96,10 @@ class Turns {
     return this.#sharedTurn;
   }
 
+  hurry(): void {
+    this.#hurriedUntilMs = this.#clock.monotonicMs() + repaidMaxMs;
+  }
+
   #arm(): void {
     const { soon } = this.#clock;
     if (soon === undefined) this.#clock.after(0, this.#give);
@@ -115,13 +121,14 @@ class Turns {
     if (this.#overtakenMs !== undefined)
       this.#repaidUntilMs = nowMs + Math.min(nowMs - this.#overtakenMs, repaidMaxMs);
     const ingestion = this.#queues[Rank.ingestion];
-    const resting = nowMs < this.#restEndMs ? this.#queues[Rank.old] : undefined;
+    const isHurried = nowMs < this.#hurriedUntilMs;
+    const resting = nowMs < this.#restEndMs && !isHurried ? this.#queues[Rank.old] : undefined;
     const queues = this.#queues.filter((queue) => queue.waiting.length > 0 && queue !== resting);
     if (queues.length === 0) {
       this.#clock.after(1, this.#give);
       return;
     }
-    const owed = this.#owedQueue(nowMs);
+    const owed = isHurried ? queues.at(-1) : this.#owedQueue(nowMs);
     const chosen =
       owed ??
       queues.find((queue, i) => {
@@ -148,6 +155,11 @@ function turnsOf(clock: Clock): Turns {
 /** For work that measures its own slices: resolves when it may run the next one. */
 export function nextTurn(clock: Clock): Promise<void> {
   return turnsOf(clock).next(Rank.young);
+}
+
+/** Lets the work with the lowest priority run first for 100 ms. A paused query can release its memory only when it runs. */
+export function hurryLongWork(clock: Clock): void {
+  turnsOf(clock).hurry();
 }
 
 /** For brief urgent work: all that wait go on in the same turn, so the requests that they send share packets. */

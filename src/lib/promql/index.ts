@@ -28,7 +28,13 @@ export {
   MemoryScope,
   queryMemory,
 } from './query_memory.ts';
-export { type MemoryRefusal, type NodeMemory, Reservation } from './reservation.ts';
+export {
+  type MemoryRefusal,
+  type MemoryUser,
+  type NodeMemory,
+  onceQueriesGiveWay,
+  Reservation,
+} from './reservation.ts';
 export { assignedLabels, dropsLabel } from './result_labels.ts';
 export { parseSelector, type SelectorOptions } from './selector.ts';
 export type { ValueType } from './signatures.ts';

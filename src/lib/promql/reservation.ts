@@ -2,19 +2,23 @@
  * The memory that one read has reserved in one worker. A read reserves bytes before it allocates them, and keeps the
  * reservation until its response has left the worker.
  */
-import { NodeMemoryError } from './errors.ts';
+import { type Clock, delay } from '../base/index.ts';
+import { NodeMemoryError, QueryError } from './errors.ts';
 
 /** `queries` means that a rule would fit once the running queries have given their memory back. */
 export type MemoryRefusal = 'full' | 'queries';
 
-/** The node's side of all reservations. `isEssential` is true for rules. */
+/** Who asks for memory. `new alerts` stay in memory after the evaluation that made them. */
+export type MemoryUser = 'query' | 'rule' | 'new alerts';
+
+/** The node's side of all reservations. */
 export interface NodeMemory {
   /** Adds to the bytes that are reserved but not allocated yet, which the resident memory does not show. */
   addPending(bytes: number): void;
   /** Adds to the bytes that queries hold. */
   addHeld(bytes: number): void;
   /** Whether a read must do without `bytes`, which it has already added to the pending bytes. */
-  refusal(bytes: number, isEssential: boolean): MemoryRefusal | undefined;
+  refusal(bytes: number, user: MemoryUser): MemoryRefusal | undefined;
 }
 
 /** A read below this size always runs. A larger one reserves at least this much more each time it grows. */
@@ -22,7 +26,7 @@ export const grantBytes: number = 2 * 1024 * 1024;
 
 export class Reservation {
   readonly #node: NodeMemory | undefined;
-  readonly #isEssential: boolean;
+  readonly #user: MemoryUser;
   #heldBytes = 0;
   /** The latest grant. The read has allocated the earlier ones. */
   #grantedBytes = 0;
@@ -31,9 +35,9 @@ export class Reservation {
   #isReleased = false;
 
   /** Without a node, every request is granted. */
-  constructor(node: NodeMemory | undefined, isEssential: boolean) {
+  constructor(node: NodeMemory | undefined, user: MemoryUser) {
     this.#node = node;
-    this.#isEssential = isEssential;
+    this.#user = user;
   }
 
   /** Reserves bytes that the read allocates next. Throws NodeMemoryError. After `release`, it only checks that they fit. */
@@ -87,7 +91,7 @@ export class Reservation {
     const node = this.#node;
     if (node === undefined) return false;
     node.addPending(bytes);
-    const refusal = node.refusal(bytes, this.#isEssential);
+    const refusal = node.refusal(bytes, this.#user);
     if (refusal === undefined && !this.#isReleased) {
       this.#hold(bytes);
       return true;
@@ -99,6 +103,27 @@ export class Reservation {
 
   #hold(bytes: number): void {
     this.#heldBytes += bytes;
-    if (bytes !== 0 && !this.#isEssential) this.#node?.addHeld(bytes);
+    if (bytes !== 0 && this.#user === 'query') this.#node?.addHeld(bytes);
   }
+}
+
+/** Queries in other workers and nodes notice within a second that they must give way. */
+const giveWayMs = [500, 1_500];
+
+/** Runs a rule's work. If it is refused memory that queries hold, it is tried twice more while they give that back. */
+export async function onceQueriesGiveWay<T>(
+  clock: Clock,
+  signal: AbortSignal,
+  work: () => T | Promise<T>,
+): Promise<T> {
+  for (const pauseMs of giveWayMs) {
+    try {
+      return await work();
+    } catch (error) {
+      const refusal = error instanceof QueryError ? error : (error as Error | undefined)?.cause;
+      if (!(refusal instanceof QueryError && refusal.isBehindQueries)) throw error;
+    }
+    await delay(clock, pauseMs, signal);
+  }
+  return work();
 }

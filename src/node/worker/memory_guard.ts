@@ -63,8 +63,8 @@ export function guardMemory(
     reads: {
       addPending: (bytes) => memory.ledger.addPending(bytes),
       addHeld: (bytes) => memory.ledger.addHeld(bytes),
-      refusal: (bytes, isEssential) => {
-        const refusal = memory.refusal(bytes, isEssential);
+      refusal: (bytes, user) => {
+        const refusal = memory.refusal(bytes, user);
         if (refusal !== undefined) refusedQueries.inc();
         return refusal;
       },

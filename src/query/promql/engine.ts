@@ -11,6 +11,7 @@ import {
   type Charge,
   ExecutionError,
   type Expr,
+  type MemoryUser,
   type NodeMemory,
   type ParserOptions,
   parseExpr,
@@ -174,7 +175,14 @@ export class Engine {
 
   /** Begins a read's reservation, which the caller must release. */
   reserve(isEssential = false): Reservation {
-    return new Reservation(this.#memory, isEssential);
+    return new Reservation(this.#memory, isEssential ? 'rule' : 'query');
+  }
+
+  /** Throws NodeMemoryError unless the node has room for so many bytes. */
+  requireMemory(user: MemoryUser, bytes: number): void {
+    const reservation = new Reservation(this.#memory, user);
+    reservation.takeBuffer(bytes);
+    reservation.release();
   }
 
   /** Starts the memory count of a query. */

@@ -67,7 +67,7 @@ test('a node near its memory limit refuses heavy queries, but neither light ones
 test('a query reuses the memory of its last batch without a new reservation, but ends if the node has filled up', () => {
   let roomBytes = Number.POSITIVE_INFINITY;
   const node = fakeNodeMemory((bytes) => bytes < roomBytes);
-  const charge = queryMemory(Number.POSITIVE_INFINITY, new Reservation(node, false));
+  const charge = queryMemory(Number.POSITIVE_INFINITY, new Reservation(node, 'query'));
   charge(500e6);
   charge(-500e6);
   roomBytes = 1e6;

@@ -1,8 +1,8 @@
 /** Runs queries over the cluster in this worker, and encodes their results for the control thread. */
 
-import { type Clock, delay, Pace } from '../../lib/base/index.ts';
+import { type Clock, Pace } from '../../lib/base/index.ts';
 import { isLoss, type KnownGap, Labels, type Matcher, metricNameOf } from '../../lib/model/index.ts';
-import { collectingAfter, QueryError } from '../../lib/promql/index.ts';
+import { collectingAfter, onceQueriesGiveWay } from '../../lib/promql/index.ts';
 import {
   type CoordinatedResult,
   Coordinator,
@@ -37,8 +37,6 @@ import { RetentionNotes } from './retention_notes.ts';
 
 /** Until the configuration is known: Prometheus' default evaluation interval. */
 const subqueryStepMsDefault = 60_000;
-/** A rule that was refused memory which queries hold tries again after each of these pauses. */
-const giveWayMs = [500, 1_500];
 
 type Overlay = (remote: ExternalSeries | undefined) => ExternalSeries;
 
@@ -126,17 +124,12 @@ export class Queries {
 
   /** The instant vector that a rule works with; a scalar becomes one sample without labels, as in Prometheus. */
   async vector(spec: QuerySpec, signal: AbortSignal): Promise<VectorResult> {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        const result = await this.run({ ...spec, gapsFromMs: spec.startMs }, signal);
-        const { value, warnings, isUnsettled, isIncomplete, stats } = result;
-        return { samples: vectorOf(value), warnings, isUnsettled, isIncomplete, stats };
-      } catch (error) {
-        const pauseMs = giveWayMs[attempt];
-        if (!(error instanceof QueryError && error.isBehindQueries) || pauseMs === undefined) throw error;
-        await delay(this.#clock, pauseMs, signal);
-      }
-    }
+    const { value, warnings, isUnsettled, isIncomplete, stats } = await onceQueriesGiveWay(
+      this.#clock,
+      signal,
+      () => this.run({ ...spec, gapsFromMs: spec.startMs }, signal),
+    );
+    return { samples: vectorOf(value), warnings, isUnsettled, isIncomplete, stats };
   }
 
   /** Like `vector`, for several queries that were small in their last run. */

@@ -97,7 +97,8 @@ function enter(
   }
 }
 
-function endIfUnread(reply: FastifyReply, clock: Clock, isNeeded: () => boolean): void {
+/** Returns the function that ends the watch. */
+function endIfUnread(reply: FastifyReply, clock: Clock, isNeeded: () => boolean): () => void {
   let hasRead = false;
   let wasBlocked = false;
   reply.raw.on('drain', () => {
@@ -111,7 +112,7 @@ function endIfUnread(reply: FastifyReply, clock: Clock, isNeeded: () => boolean)
     wasBlocked = reply.raw.writableLength > 0;
     hasRead = false;
   });
-  whenOver(reply, () => watch.cancel());
+  return () => watch.cancel();
 }
 
 /** Call after access control and before any route is added. */
@@ -120,13 +121,18 @@ export function admitRequests(app: FastifyInstance, entrances: RequestEntrances,
     entrances;
   spreadRetries(app, clock);
   app.decorate('endIfUnread', (reply: FastifyReply, isNeeded: () => boolean) =>
-    endIfUnread(reply, clock, isNeeded),
+    whenOver(reply, endIfUnread(reply, clock, isNeeded)),
   );
   app.decorate('holdResponse', (reply: FastifyReply, cost: number): void => {
     const ticket = responses.tryEnter({ source: consumerOf(reply.request), cost });
-    if (ticket !== undefined) whenOver(reply, ticket.leave);
-    if (reserveResponse !== undefined) whenOver(reply, reserveResponse(cost));
-    endIfUnread(reply, clock, () => ticket === undefined || mustQueriesGiveWay?.() === true);
+    const release = reserveResponse?.(cost);
+    const endWatch = endIfUnread(reply, clock, () => ticket === undefined || mustQueriesGiveWay?.() === true);
+    // One listener for all, because Node.js warns about a response with more than ten.
+    whenOver(reply, () => {
+      ticket?.leave();
+      release?.();
+      endWatch();
+    });
   });
   const refuseBody = (reply: FastifyReply, bytes = 0, retrySecondsMin?: number): void => {
     if (bytes > bodyBytesMax) plainError(reply, 413, tooLargeText(bodyBytesMax));

@@ -19,7 +19,7 @@ export function fakeNodeMemory(hasRoom: (bytes: number, isEssential: boolean) =>
       memory.heldBytes += bytes;
       memory.peakBytes = Math.max(memory.peakBytes, memory.heldBytes);
     },
-    refusal: (bytes, isEssential) => (hasRoom(bytes, isEssential) ? undefined : 'full'),
+    refusal: (bytes, user) => (hasRoom(bytes, user !== 'query') ? undefined : 'full'),
   };
   return memory;
 }
