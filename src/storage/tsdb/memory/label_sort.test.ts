@@ -31,7 +31,9 @@ test('series are sorted as their label sets, whether they share many pairs or fe
     }
     for (const some of [slots, slots.slice(1)]) {
       const expected = some.toSorted((a, b) => index.labels(a).compare(index.labels(b)));
-      assert.deepEqual([...sortByLabels(index, [...some])], expected);
+      const lastMoved = [...expected.slice(1), ...expected.slice(0, 1)];
+      for (const given of [some, expected, lastMoved])
+        assert.deepEqual([...sortByLabels(index, [...given])], expected);
     }
   }
 });

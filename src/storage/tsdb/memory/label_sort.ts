@@ -23,6 +23,10 @@ interface PairColumns {
 /** It may reorder `slots`. */
 export function sortByLabels(index: HeadIndex, slots: number[]): Uint32Array {
   const count = slots.length;
+  let ordered = 1;
+  while (ordered < count && compareLabels(index, slots[ordered - 1] as number, slots[ordered] as number) <= 0)
+    ordered++;
+  if (ordered >= count) return new Uint32Array(slots);
   const columns = count < rankedSeriesMin ? undefined : pairColumns(index, slots);
   if (columns === undefined) return new Uint32Array(slots.sort((a, b) => compareLabels(index, a, b)));
   const ranks = ranksOf(index, columns.pairs);
