@@ -80,6 +80,7 @@ async function* trial(series: number, build: (site: Site) => Promise<System>): A
   try {
     await inSync(run);
     for (const [name, step] of planned) {
+      if (name === 'new-node' && system.spare === undefined) continue;
       progress(name);
       for await (const one of watched(run, step)) yield { ...one, figure: `${name}: ${one.figure}` };
     }

@@ -1,4 +1,5 @@
 /** The steps of `cluster/millions`, in their order. bench/README.md describes them. */
+import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { errorText } from '../../../../src/lib/base/index.ts';
 import type { Server } from '../../../../test/harness/child.ts';
@@ -204,7 +205,7 @@ export const steps: Readonly<Record<string, Step>> = {
     isUnsettled: true,
     async *run(run) {
       const { spare, servers } = run.system;
-      if (spare === undefined) return;
+      assert(spare !== undefined, 'only a cluster has this step');
       spare.start();
       servers.push(spare);
       yield* catchUp(run);

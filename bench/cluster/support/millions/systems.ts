@@ -111,6 +111,8 @@ async function victoriaMetrics(site: Site): Promise<System> {
     // Its default share of a container's limit.
     `-memory.allowedBytes=${Math.round(limitBytes * 0.6)}`,
     '-search.disableCache',
+    // By default, queries leave out the last 30 s.
+    '-search.latencyOffset=1s',
     '-search.maxUniqueTimeseries=100000000',
     '-search.maxQueryDuration=2m',
   ]);
