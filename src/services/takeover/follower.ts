@@ -19,21 +19,28 @@ const metricsMax = 500;
 
 type Thread = ReturnType<ImportDeps['newThread']>;
 
+export interface FollowerThreads {
+  /** For the reads that rules depend on. */
+  readonly quick: Thread;
+  /** For reading all series. */
+  readonly full: Thread;
+}
+
 export class Follower {
   /** The server's targets and rule groups when they were last read. */
   survey: Survey | undefined;
   readonly #url: string;
   readonly #deps: ImportDeps;
-  readonly #thread: Thread;
+  readonly #threads: FollowerThreads;
   #unsharedMetrics: readonly string[] = [];
   /** On the monotonic clock. */
   #fullDueMs = 0;
   /** The end of the last read of the unshared series. */
   #readMs: number;
 
-  constructor(url: string, thread: Thread, deps: ImportDeps) {
+  constructor(url: string, threads: FollowerThreads, deps: ImportDeps) {
     this.#url = url;
-    this.#thread = thread;
+    this.#threads = threads;
     this.#deps = deps;
     this.#readMs = Math.floor(deps.clock.nowMs());
   }
@@ -44,7 +51,7 @@ export class Follower {
 
   async takeSurvey(): Promise<Survey> {
     const { beganMs } = this.#state;
-    const survey = await this.#thread.run('survey', this.#url);
+    const survey = await this.#threads.quick.run('survey', this.#url);
     const [scrapedJobs, { isVersion2 }] = [survey.targets.map(({ job }) => job), survey];
     await this.#deps.store.apply({ type: 'surveyed', beganMs, scrapedJobs, isVersion2 });
     this.survey = survey;
@@ -59,12 +66,12 @@ export class Follower {
     const source = sources.find(({ url }) => url === this.#url);
     if (source === undefined) return;
     const range = { minMs: source.followedMs - overlapMs, maxMs: Math.floor(clock.nowMs()) };
-    const { sharedJobs, unsharedMetrics } = await this.#copy(range, undefined, config);
+    const { sharedJobs, unsharedMetrics } = await this.#copy('full', range, undefined, config);
     await store.apply({ type: 'surveyed', beganMs, scrapedJobs: sharedJobs });
     const backlog = { minMs: source.followedMs - backlogMs, maxMs: range.minMs };
     // Until then, the import of the history reads that time.
     if (source.missing === undefined)
-      await this.#copy(backlog, unscrapedSelectors(this.#state.scrapedJobs), config);
+      await this.#copy('full', backlog, unscrapedSelectors(this.#state.scrapedJobs), config);
     await store.apply({ type: 'followed', beganMs, url: this.#url, range });
     this.#unsharedMetrics = unsharedMetrics.length <= metricsMax ? unsharedMetrics : [];
     const endMs = clock.monotonicMs();
@@ -80,6 +87,7 @@ export class Follower {
     const { schedules, ownRulesFromMs } = seamSettings(state, config, [], this.#deps.isShadow);
     const results = range.minMs < ownRulesFromMs + overlapMs ? schedules.keys() : [];
     await this.#copy(
+      'quick',
       range,
       unscrapedSelectors(state.scrapedJobs, [...results, ...this.#unsharedMetrics]),
       config,
@@ -91,8 +99,13 @@ export class Follower {
     return this.#deps.store.state as TakeoverState;
   }
 
-  #copy(range: Range, selectors: readonly string[] | undefined, config: OwnConfig): Promise<CopyResult> {
+  #copy(
+    thread: keyof FollowerThreads,
+    range: Range,
+    selectors: readonly string[] | undefined,
+    config: OwnConfig,
+  ): Promise<CopyResult> {
     const seam = seamSettings(this.#state, config, this.survey?.groups ?? [], this.#deps.isShadow);
-    return this.#thread.run('copy', { from: { url: this.#url }, range, selectors, seam });
+    return this.#threads[thread].run('copy', { from: { url: this.#url }, range, selectors, seam });
   }
 }

@@ -6,7 +6,7 @@ import { inBatches } from '../../alerts/state/index.ts';
 import { errorText, repeat, type Timer } from '../../lib/base/index.ts';
 import { type KnownGap, withGap } from '../../lib/model/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import { Follower } from './follower.ts';
+import { Follower, type FollowerThreads } from './follower.ts';
 import { HistoryImport } from './history_import.ts';
 import { hasHistory, isEmpty, type TakeoverState } from './machine/state.ts';
 import { missingGroups, TargetComparison } from './obstacles.ts';
@@ -29,7 +29,7 @@ export class Importer {
   readonly #deps: ImportDeps;
   /** The servers that respond as Prometheus. */
   readonly #responding: () => readonly string[];
-  readonly #thread: ReturnType<ImportDeps['newThread']>;
+  readonly #threads: FollowerThreads;
   readonly #history: HistoryImport;
   readonly #followers = new Map<string, Follower>();
   readonly #targets = new TargetComparison();
@@ -39,13 +39,15 @@ export class Importer {
   #obstacles: readonly string[] = [];
   /** The copies of the alerts are committed in the order in which they were read. */
   #copying: Promise<unknown> = Promise.resolve();
+  /** How long the last look for obstacles took. */
+  #surveyMs = 0;
   #hasCopied = false;
   #isStopped = false;
 
   constructor(deps: ImportDeps, responding: () => readonly string[]) {
     this.#deps = deps;
     this.#responding = responding;
-    this.#thread = deps.newThread({ isBulk: false });
+    this.#threads = { quick: deps.newThread({ isBulk: false }), full: deps.newThread({ isBulk: true }) };
     this.#history = new HistoryImport(deps, (url) => this.#followerOf(url).takeSurvey());
     this.#startedMs = deps.clock.monotonicMs();
     const paced = (tookMs: number): number => {
@@ -62,7 +64,11 @@ export class Importer {
     };
     this.#timers = [
       this.#loop('import the history', afterHistory, (...turn) => this.#history.run(...turn)),
-      this.#loop('import new samples', paced, (...turn) => this.#catchUp(...turn)),
+      this.#loop(
+        'import new samples',
+        () => paced(this.#surveyMs),
+        (...turn) => this.#catchUp(...turn),
+      ),
       this.#loop('import pushed samples', paced, (_, config, urls) => this.#readUnshared(config, urls)),
       this.#loop('copy the alerts', paced, (_, config, urls) => this.#copyAlerts(config, urls)),
       this.#loop(
@@ -76,8 +82,7 @@ export class Importer {
   stop(): void {
     this.#isStopped = true;
     for (const timer of this.#timers) timer.cancel();
-    this.#history.stop();
-    this.#thread.stop();
+    for (const part of [this.#history, this.#threads.quick, this.#threads.full]) part.stop();
   }
 
   #loop(what: string, pauseAfter: (tookMs: number) => number, turn: Turn): Timer {
@@ -101,7 +106,7 @@ export class Importer {
   }
 
   #followerOf(url: string): Follower {
-    const follower = this.#followers.get(url) ?? new Follower(url, this.#thread, this.#deps);
+    const follower = this.#followers.get(url) ?? new Follower(url, this.#threads, this.#deps);
     this.#followers.set(url, follower);
     return follower;
   }
@@ -112,13 +117,16 @@ export class Importer {
 
   /** Reads all series when that is due, and a last time before it lets the cluster take over. */
   async #catchUp(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<void> {
+    const { store, clock } = this.#deps;
+    const startMs = clock.monotonicMs();
     const isLast = state.active === undefined && (await this.#mayTakeOver(state, config, urls));
+    this.#surveyMs = clock.monotonicMs() - startMs;
     for (const follower of urls.map((url) => this.#followerOf(url)))
-      if (isLast || follower.isFullReadDue) await follower.readAll(config);
+      if (isLast || follower.isFullReadDue)
+        await follower.readAll(config).finally(() => this.#threads.full.stop());
     if (!isLast) return;
     await this.#readUnshared(config, urls);
     await this.#copyAlerts(config, urls);
-    const { store, clock } = this.#deps;
     await store.apply({ type: 'caughtUp', beganMs: state.beganMs, nowMs: Math.floor(clock.nowMs()) });
   }
 
@@ -154,7 +162,7 @@ export class Importer {
       );
       if (!isWanted() || urls.length === 0 || !isWhole) return;
       const entries = [...cluster.raft.keyed('rule').entries()];
-      const all = await this.#thread.run('alerts', { urls, groups, intervalDefaultMs, entries });
+      const all = await this.#threads.quick.run('alerts', { urls, groups, intervalDefaultMs, entries });
       for (const updates of inBatches(all))
         if (isWanted()) await cluster.raft.propose({ kind: 'updateEntries', updates });
       if (!this.#hasCopied)
@@ -170,7 +178,7 @@ export class Importer {
     const { store, gaps } = this.#deps;
     const { beganMs, active } = state;
     // The takeover is over, and holds no memory any more.
-    if (active !== undefined && this.#responding().length === 0) this.#thread.stop();
+    if (active !== undefined && this.#responding().length === 0) this.#threads.quick.stop();
     const missing = missingHistory(state);
     const text = JSON.stringify(missing);
     if (text !== state.recordedGaps) {

@@ -22,13 +22,26 @@ export function prometheusModifiedMs(path: string): number | undefined {
   }
 }
 
+const missingUntilMs = ({ sources }: TakeoverState): number =>
+  Math.max(-1, ...sources.map(({ missing }) => missing?.maxMs ?? -1));
+
+/** Once the takeover has begun, the series of scraped jobs are read too, because some of them may be pushed. */
+function coveredOf(state: TakeoverState): CopyRequest['seam']['covered'] {
+  const minMs = missingUntilMs(state) + 1;
+  const followedMs = Math.min(...state.sources.map((source) => source.followedMs));
+  return {
+    scrapes: { minMs, maxMs: state.beganMs },
+    results: { minMs, maxMs: state.active?.cause === 'complete' ? Number.POSITIVE_INFINITY : followedMs },
+  };
+}
+
 /**
  * The directory may be that of the other replica of a pair. Its scrapes then double the imported ones, and are left out
  * by the seam. But a load balancer may have given it pushed samples at any time.
  */
 function readsOf(state: TakeoverState, nowMs: number): Pick<CopyRequest, 'range' | 'selectors'>[] {
   const recentMs = state.beganMs - backlogMs;
-  const missingMs = Math.max(-1, ...state.sources.map(({ missing }) => missing?.maxMs ?? -1));
+  const missingMs = missingUntilMs(state);
   const reads = [
     { range: { minMs: recentMs, maxMs: nowMs } },
     { range: { minMs: 0, maxMs: Math.min(missingMs, recentMs - 1) } },
@@ -66,7 +79,8 @@ export class InheritedDirectory {
   /** Call when `self` has become the state's reader, which it ceases to be at the end. Never rejects. */
   async read(state: TakeoverState, config: OwnConfig, self: Holder): Promise<void> {
     const { store, clock, log, isShadow } = this.#deps;
-    const [directory, seam] = [this.#directory, seamSettings(state, config, [], isShadow)];
+    const directory = this.#directory;
+    const seam = { ...seamSettings(state, config, [], isShadow), covered: coveredOf(state) };
     this.#dueMs = Number.POSITIVE_INFINITY;
     log.info({ directory }, "Importing the rest of the history from Prometheus' files");
     try {

@@ -10,7 +10,7 @@ export interface ThreadSettings {
   readonly server: ServerSettings;
   readonly version: string;
   readonly temporaryDirectory: string;
-  /** It imports history, which can wait for scrapes. New samples and alerts cannot, because rules need them. */
+  /** It reads all series, which can wait for scrapes. Pushed samples and alerts cannot, because rules need them. */
   readonly isBulk: boolean;
 }
 

@@ -21,7 +21,7 @@ function imported(
   const rules = {
     range: { minMs: 0, maxMs: 1e6 },
     nowMs: 1e9,
-    isProduced: true,
+    isScraped: true,
     pushedFromMs: never,
     schedules: [],
     ownRulesFromMs: never,
@@ -91,9 +91,9 @@ test('an irregular series loses nothing beside a period that is imported already
 
 test('after the takeover, a sender may alternate between the systems', () => {
   const [theirs, ours] = [every(30_000, 0, 900_000), every(30_000, 615_000, 900_000)];
-  assert.deepEqual(imported(theirs, ours, { isProduced: false, pushedFromMs: 600_000 }), theirs);
+  assert.deepEqual(imported(theirs, ours, { isScraped: false, pushedFromMs: 600_000 }), theirs);
   // Before it, the cluster can only have scraped the series, as with honor_labels.
-  assert.equal(imported(theirs, ours, { isProduced: false }).at(-1), 570_000);
+  assert.equal(imported(theirs, ours, { isScraped: false }).at(-1), 570_000);
 });
 
 test("Prometheus' rule results end at the takeover with their marker, but pushed ones of that name go on", () => {
@@ -101,4 +101,13 @@ test("Prometheus' rule results end at the takeover with their marker, but pushed
   const [results, pushed] = [every(30_000, 400_000 - 10_000 + 7, 700_000), every(30_000, 400_000, 700_000)];
   assert.deepEqual(imported(results, [], rules, 570_007), [390_007, 420_007, 450_007, 480_007, 570_007]);
   assert.deepEqual(imported(pushed, [], rules), pushed);
+});
+
+test('the other server of a pair adds its pushed samples to the imported time, but no scrapes or rule results', () => {
+  const covered = { scrapes: { minMs: 60_000, maxMs: 90_000 }, results: { minMs: 60_000, maxMs: 120_000 } };
+  const times = every(30_000, 30_000, 150_000);
+  const schedules = [{ intervalMs: 30_000, phaseMs: 0 }];
+  assert.deepEqual(imported(times, [], { covered }), [30_000, 120_000, 150_000]);
+  assert.deepEqual(imported(times, [], { covered, schedules, isScraped: false }), [30_000, 150_000]);
+  assert.deepEqual(imported(times, [], { covered, isScraped: false }), times);
 });

@@ -23,13 +23,18 @@ export interface SeamRules {
   /** The range that was requested from Prometheus. */
   readonly range: Range;
   readonly nowMs: number;
-  /** Prometheus scrapes or evaluates the series itself. */
-  readonly isProduced: boolean;
+  /** Prometheus scrapes the series' job. */
+  readonly isScraped: boolean;
   /** Senders may write to the cluster from this time on. Each of their samples goes to one system, so it doubles none. */
   readonly pushedFromMs: number;
   /** The schedules of the rules that store this metric, and the time from which only the cluster's results count. */
   readonly schedules: readonly RuleSchedule[];
   readonly ownRulesFromMs: number;
+  /**
+   * For a directory: the times for which a server has already given its scrapes, and its rule results. Those of the other
+   * server of a pair differ, so an alert would be both pending and firing.
+   */
+  readonly covered?: { readonly scrapes: Range; readonly results: Range } | undefined;
 }
 
 export interface Choice {
@@ -41,6 +46,19 @@ export interface Choice {
 
 const has = (times: ArrayLike<number>, timeMs: number): boolean =>
   times[lowerBound(times as Float64Array, 0, times.length, timeMs)] === timeMs;
+
+const isWithin = (timeMs: number, range: Range | undefined): boolean =>
+  range !== undefined && timeMs >= range.minMs && timeMs <= range.maxMs;
+
+const isProduced = ({ isScraped, schedules }: SeamRules): boolean => isScraped || schedules.length > 0;
+
+/** Its timestamp tells a rule's result from a pushed sample of the same metric. */
+const isResult = (timeMs: number, { schedules }: SeamRules): boolean =>
+  schedules.some(({ intervalMs, phaseMs }) => (timeMs - phaseMs) % intervalMs === 0);
+
+const isCovered = (timeMs: number, rules: SeamRules): boolean =>
+  (rules.isScraped && isWithin(timeMs, rules.covered?.scrapes)) ||
+  (isWithin(timeMs, rules.covered?.results) && isResult(timeMs, rules));
 
 /** The lower quartile of the distances, which neither a missed scrape nor a staleness marker changes. */
 function intervalOf(times: Float64Array): number | undefined {
@@ -57,7 +75,7 @@ export function choose(series: SeriesColumns, stored: Float64Array, rules: SeamR
   const picks: number[] = [];
   let hasDoubles = false;
   for (const [i, timeMs] of timestamps.entries()) {
-    if (has(stored, timeMs)) continue;
+    if (has(stored, timeMs) || isCovered(timeMs, rules)) continue;
     if (isDouble(timeMs)) hasDoubles = true;
     else if (!isLate(i)) picks.push(i);
   }
@@ -68,19 +86,18 @@ export function choose(series: SeriesColumns, stored: Float64Array, rules: SeamR
  * Whether both systems produce the series. A stored sample outside the range may have been imported, and proves
  * nothing. It counts only beside a range that is too short to be sure of containing one.
  */
-function isShared(own: Float64Array, { range, isProduced, pushedFromMs }: SeamRules): boolean {
+function isShared(own: Float64Array, rules: SeamRules): boolean {
+  const { range, pushedFromMs } = rules;
   const isShort = range.maxMs - range.minMs < neighbourMsMax;
-  const isNear = (timeMs: number): boolean => isShort || (timeMs >= range.minMs && timeMs <= range.maxMs);
-  return own.some((timeMs) => isNear(timeMs) && (isProduced || timeMs < pushedFromMs));
+  return own.some(
+    (timeMs) => (isShort || isWithin(timeMs, range)) && (isProduced(rules) || timeMs < pushedFromMs),
+  );
 }
 
-function doubleTest(
-  given: Float64Array,
-  own: Float64Array,
-  { range, nowMs, isProduced, pushedFromMs }: SeamRules,
-): (timeMs: number) => boolean {
+function doubleTest(given: Float64Array, own: Float64Array, rules: SeamRules): (timeMs: number) => boolean {
+  const { range, nowMs, pushedFromMs } = rules;
   const intervalMs = Math.min(neighbourMsMax, intervalOf(given) ?? intervalOf(own) ?? intervalDefaultMs);
-  const rivals = isProduced ? own : own.filter((timeMs) => timeMs < pushedFromMs);
+  const rivals = isProduced(rules) ? own : own.filter((timeMs) => timeMs < pushedFromMs);
   const newestMs = rivals.at(-1) as number;
   const isAwaited = newestMs >= range.minMs && nowMs - newestMs < awaitedIntervals * intervalMs;
   return (timeMs) => {
@@ -92,18 +109,15 @@ function doubleTest(
 }
 
 /**
- * Tests for the results that Prometheus computes after the cluster has begun to. Their timestamps tell them from pushed
- * samples of the same metric. The first staleness marker still counts, since it may end a series that only Prometheus wrote.
+ * Tests for the results that Prometheus computes after the cluster has begun to.
+ * The first staleness marker still counts, since it may end a series that only Prometheus wrote.
  */
-function lateResultTest(
-  series: SeriesColumns,
-  { schedules, ownRulesFromMs }: SeamRules,
-): (at: number) => boolean {
+function lateResultTest(series: SeriesColumns, rules: SeamRules): (at: number) => boolean {
+  const { ownRulesFromMs } = rules;
   let hasEnded = false;
   return (at) => {
     const timeMs = series.timestamps[at] as number;
-    if (timeMs < ownRulesFromMs) return false;
-    if (!schedules.some(({ intervalMs, phaseMs }) => (timeMs - phaseMs) % intervalMs === 0)) return false;
+    if (timeMs < ownRulesFromMs || !isResult(timeMs, rules)) return false;
     if (hasEnded || timeMs > ownRulesFromMs + neighbourMsMax || !isStaleAt(series, at)) return true;
     hasEnded = true;
     return false;

@@ -21,7 +21,7 @@ const batchNamesMax = 200;
 const patternLengthMax = 4_000;
 const none = new Float64Array(0);
 
-export interface SeamSettings extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs'> {
+export interface SeamSettings extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs' | 'covered'> {
   readonly scrapedJobs: readonly string[];
   /** Spell `le` and `quantile` of scraped and recorded series as the cluster does, so that each series continues. */
   readonly normalizes: boolean;
@@ -49,6 +49,8 @@ export class SeamFilter {
   }
 
   async *filter(all: AsyncIterable<SeriesColumns>, range: Range): AsyncGenerator<SeriesColumns> {
+    const { ownRulesFromMs, covered } = this.#settings;
+    const isWhole = range.maxMs < Math.min(ownRulesFromMs, covered?.results.minMs ?? ownRulesFromMs);
     const hasSamples = new Map<number, boolean>();
     let batch: SeriesColumns[] = [];
     let samples = 0;
@@ -59,7 +61,7 @@ export class SeamFilter {
       const shard = this.#cluster.shardOf(series.labels);
       if (!hasSamples.has(shard)) hasSamples.set(shard, await this.#hasSamples(shard, range));
       // Most of the history is older than anything that the cluster has.
-      if (hasSamples.get(shard) === false && range.maxMs < this.#settings.ownRulesFromMs) {
+      if (hasSamples.get(shard) === false && isWhole) {
         yield series;
         continue;
       }
@@ -105,8 +107,7 @@ export class SeamFilter {
     const job = labels.get('job');
     const schedules = this.#settings.schedules.get(labels.metricName) ?? [];
     const isScraped = this.#scrapedJobs.has(job);
-    const isProduced = isScraped || schedules.length > 0;
-    const rules = { ...this.#settings, range, nowMs: this.#nowMs, isProduced, schedules };
+    const rules = { ...this.#settings, range, nowMs: this.#nowMs, isScraped, schedules };
     const { picks, hasDoubles } = choose(series, stored, rules);
     if (schedules.length > 0) return picks;
     const last = timestamps.length - 1;

@@ -161,4 +161,13 @@ test('going back to Prometheus and forward again imports the time between', { sk
   await change.inSync();
   await change.checkPages();
   await change.checkStatus();
+
+  // The way back without false pages: the rules keep running, with the samples that senders write to Prometheus.
+  const { takenOverAt } = (await node.view()).takeover ?? {};
+  await world.prometheus.restart();
+  world.route = () => world.prometheus.url;
+  const count = world.acknowledged.length;
+  await node.waitFor('the sender goes on', () => world.acknowledged.length > count + 8);
+  await change.checkPushes();
+  assert.equal((await node.view()).takeover?.takenOverAt, takenOverAt);
 });
