@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reclaimRoomFor, roomFor } from '../lib/base/index.ts';
+import { type Clock, reclaimRoomFor, roomFor } from '../lib/base/index.ts';
 import { type MemoryUser, Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import { MemoryAccount } from './memory_account.ts';
@@ -56,7 +56,7 @@ function nodeWith(vacatedMebibytes = 0) {
     ];
     return refused.filter(Boolean).join();
   };
-  return { account, process, refusedAt };
+  return { account, clock, process, refusedAt };
 }
 
 test('queries are refused first, then new series, then rules, and all are accepted again', () => {
@@ -201,16 +201,35 @@ test('a full heap refuses queries before rules', () => {
   assert.deepEqual([refusedAt({ heap: 0.8 }), refusedAt({ heap: 0.9 })], ['queries', 'queries,rules']);
 });
 
+test('a thread that has seen the node nearly full keeps watching for a second', () => {
+  const { account, clock, process } = nodeWith();
+  process.used = 85;
+  account.reclaim();
+  const cachedAfter = (ms: number): number => {
+    process.cached = 5;
+    clock.advance(ms);
+    return process.cached;
+  };
+  assert.deepEqual([cachedAfter(100), cachedAfter(2_000), cachedAfter(2_000)], [0, 0, 5]);
+});
+
 test('caches give way to work, and only then', () => {
   const { account, process, refusedAt } = nodeWith();
   assert.deepEqual([refusedAt({ used: 60, cached: 20 }), process.cached], ['', 20]);
   assert.deepEqual([fits(account, 'query', 10), process.cached], [true, 0]);
 });
 
+/** For an account that looks at its memory only when the test asks. */
+const withoutTimers = (clock: VirtualClock): Clock => ({
+  nowMs: () => clock.nowMs(),
+  monotonicMs: () => clock.monotonicMs(),
+  after: () => ({ cancel: () => undefined }),
+});
+
 test('a full node collects rarely, but before its garbage has filled a margin', () => {
   const clock = new VirtualClock();
   let [garbage, collections, most] = [0, 0, 0];
-  const account = new MemoryAccount(1_000, clock, {
+  const account = new MemoryAccount(1_000, withoutTimers(clock), {
     usedBytes: () => 900 + garbage,
     threadBytes: () => garbage,
     heapShare: () => 0,
@@ -233,7 +252,7 @@ test('a full node collects rarely, but before its garbage has filled a margin', 
 test('the garbage that a background collection has freed does not delay the next one', () => {
   const clock = new VirtualClock();
   let [garbage, most] = [0, 0];
-  const account = new MemoryAccount(1_000, clock, {
+  const account = new MemoryAccount(1_000, withoutTimers(clock), {
     usedBytes: () => 900 + garbage,
     threadBytes: () => garbage,
     heapShare: () => 0,

@@ -37,8 +37,13 @@ const keptForOthersBytesMax = 256 * 2 ** 20;
 const collectionSpacing = 20;
 /** Garbage of this share of a margin is collected without that wait, because it would soon fill the margins. */
 const garbageShare = 1 / 2;
-/** A larger heap is collected in the background, because a full stop would block the thread for too long. */
-const collectedAtOnceBytesMax = 96 * 2 ** 20;
+/**
+ * A larger heap is collected in the background, because a full stop would block the thread for too long. The thread keeps
+ * allocating meanwhile, so a node that is over 88% full accepts a longer stop.
+ */
+const collectedAtOnceBytesMax = { usual: 96 * 2 ** 20, urgent: 160 * 2 ** 20 } as const;
+/** Work that never asks for memory makes garbage too. So for a second after a thread has seen the node nearly full, it checks every 50 ms. */
+const watch = { intervalMs: 50, lengthMs: 1_000 } as const;
 const backgroundSpacingMs = 2_000;
 /** A collection in the background has usually ended after this long. */
 const backgroundCollectionMs = 1_500;
@@ -56,7 +61,7 @@ interface ProcessMemory {
   /** How full this thread's JavaScript heap is, from 0 to 1. */
   heapShare(): number;
   /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
-  collect(): 'begun' | undefined;
+  collect(isUrgent: boolean): 'begun' | undefined;
   /** Begins a collection that does not stop the thread. */
   collectLater?(): void;
   /** Gives freed memory back to the system. Returns false where that is not possible. */
@@ -92,8 +97,8 @@ const processMemory: ProcessMemory = {
     const heap = getHeapStatistics();
     return heap.used_heap_size / heap.heap_size_limit;
   },
-  collect() {
-    if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax) {
+  collect(isUrgent) {
+    if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax[isUrgent ? 'urgent' : 'usual']) {
       beginShrinking();
       return 'begun';
     }
@@ -155,6 +160,8 @@ export class MemoryAccount implements MemoryUse {
   /** What this thread's queries have taken since their garbage was last collected. */
   #queryGarbageBytes = 0;
   #trimTimer: Timer | undefined;
+  #watchTimer: Timer | undefined;
+  #watchUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     capBytes: number,
@@ -206,8 +213,20 @@ export class MemoryAccount implements MemoryUse {
   }
 
   /** If there is no room for that class of work, empties this thread's caches and collects its garbage. Cheap otherwise. */
-  reclaim(work: MemoryClass = 'growth'): void {
+  reclaim(work: 'growth' | 'queries' = 'growth'): void {
     this.#recentReading();
+    if (this.#room('queries') > 0) return;
+    this.#watchUntilMs = this.#clock.monotonicMs() + watch.lengthMs;
+    this.#reclaim(work);
+  }
+
+  #reclaim(work: MemoryClass): void {
+    if (this.#clock.monotonicMs() < this.#watchUntilMs)
+      this.#watchTimer ??= this.#clock.after(watch.intervalMs, () => {
+        this.#watchTimer = undefined;
+        this.#recentReading();
+        this.#reclaim('growth');
+      });
     if (this.#room(work) > 0) return;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#reclaimAgainMs) return;
@@ -298,7 +317,7 @@ export class MemoryAccount implements MemoryUse {
     const hasLittleGarbage = grownBytes < garbageShare * marginBytes(this.limitBytes);
     if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
     this.slack.dropCaches?.();
-    const isBegun = this.#process.collect() === 'begun';
+    const isBegun = this.#process.collect(this.#room('growth') <= 0) === 'begun';
     if (isBegun) this.#trimLater();
     else this.#trim();
     const spacingMs = isBegun
