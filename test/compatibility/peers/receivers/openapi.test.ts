@@ -5,6 +5,7 @@ import { delimiter, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { until } from '../../../../src/lib/base/testing/until.ts';
+import { problemsOf, type Schema } from '../json_schema.ts';
 import { startSide } from './pair.ts';
 
 const file = (process.env['TORCHRING_CONFIG_CASES_DIR'] ?? '')
@@ -14,51 +15,10 @@ const file = (process.env['TORCHRING_CONFIG_CASES_DIR'] ?? '')
 const skip =
   file === undefined && 'third-party cases: add a checkout of Alertmanager to TORCHRING_CONFIG_CASES_DIR';
 
-/** The keywords that the file uses. */
-interface Schema {
-  readonly $ref?: string;
-  readonly allOf?: readonly Schema[];
-  readonly type?: string;
-  readonly format?: string;
-  readonly enum?: readonly unknown[];
-  readonly items?: Schema;
-  readonly minItems?: number;
-  readonly required?: readonly string[];
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly additionalProperties?: Schema;
-  /** Of a response. */
-  readonly schema?: Schema;
-}
-
 interface Spec {
   readonly paths: Record<string, Record<string, { readonly responses?: Record<string, Schema> }>>;
   readonly definitions: Record<string, Schema>;
   readonly responses: Record<string, Schema>;
-}
-
-const formats: Readonly<Record<string, RegExp>> = {
-  'date-time': /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/,
-  uri: /^(\w+:|\/)/,
-};
-
-function* problemsOf(spec: Spec, schema: Schema, value: unknown, at: string): Generator<string> {
-  const [, section, name = ''] = schema.$ref?.split('/') ?? [];
-  const referenced = section && (spec[section as 'definitions' | 'responses'][name] ?? assert.fail(name));
-  for (const part of [referenced, schema.schema, ...(schema.allOf ?? [])])
-    if (part) yield* problemsOf(spec, part, value, at);
-  if (schema.type === undefined) return;
-  const type = value === null ? 'null' : Array.isArray(value) ? 'array' : typeof value;
-  if (type !== schema.type) return yield `${at} is ${type}, not ${schema.type}`;
-  if (schema.enum?.includes(value) === false || formats[schema.format ?? '']?.test(String(value)) === false)
-    yield `${at} cannot be ${value}`;
-  if (typeof value !== 'object' || value === null) return;
-  const entries = Object.entries(value);
-  if (entries.length < (schema.minItems ?? 0)) yield `${at} has too few items`;
-  for (const key of schema.required ?? []) if (!(key in value)) yield `${at}.${key} is missing`;
-  for (const [key, item] of entries) {
-    const inner = schema.items ?? schema.properties?.[key] ?? schema.additionalProperties;
-    if (inner !== undefined) yield* problemsOf(spec, inner, item, `${at}.${key}`);
-  }
 }
 
 const config = `route: {receiver: a, group_wait: 1h, routes: [{receiver: b, matchers: [id=2], labels: {team: x}}]}
