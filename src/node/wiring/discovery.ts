@@ -45,8 +45,12 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
   };
 }
 
-/** The URL at which the leader's built-in Alertmanager accepts alerts. */
-function ownAlertmanager({ cluster, web }: ClusterContext): string | undefined {
+/**
+ * The URL at which the leader's built-in Alertmanager accepts alerts. Without a configuration it notifies nobody, and counting it
+ * would keep an alert such as PrometheusNotConnectedToAlertmanagers from firing.
+ */
+function ownAlertmanager({ cluster, flags, web }: ClusterContext): string | undefined {
+  if (flags.alertmanagerConfigFile === '') return undefined;
   const leader = cluster.raft.leader();
   const address = leader === undefined ? undefined : cluster.members.get(leader)?.meta.alertmanagerAddress;
   return address === undefined ? undefined : `${web.scheme}://${address}/api/v2/alerts`;

@@ -39,7 +39,7 @@ async function listed(url: string): Promise<{ active: string[]; dropped: string[
   return { active: urls(activeAlertmanagers), dropped: urls(droppedAlertmanagers) };
 }
 
-test('external Alertmanagers are listed as Prometheus lists them, beside the own one', {
+test('external Alertmanagers are listed as Prometheus lists them, without the unconfigured own one', {
   skip: skipWithoutPeers,
 }, async (context) => {
   const directory = testDirectory(context);
@@ -55,15 +55,10 @@ test('external Alertmanagers are listed as Prometheus lists them, beside the own
     const found = await listed(real.url);
     return found.active.length === 7 ? found : undefined;
   });
-  const own = /^http:\/\/[^/]+\/api\/v2\/alerts$/;
   await until('the node has found as many', async () => {
-    const { active, dropped } = await listed(ours.url);
-    const external = active.filter((url) => expected.active.includes(url));
-    const [builtIn = '', ...more] = active.filter((url) => !expected.active.includes(url));
-    if (external.length < expected.active.length) return undefined;
-    assert.deepEqual({ active: external, dropped }, expected);
-    assert.match(builtIn, own);
-    assert.deepEqual(more, []);
+    const found = await listed(ours.url);
+    if (found.active.length < expected.active.length) return undefined;
+    assert.deepEqual(found, expected);
     return true;
   });
 });

@@ -105,7 +105,6 @@ const excuses: readonly (readonly [request: RegExp, why: string])[] = [
     /label\/instance\/values\?limit=/,
     'which values are kept by a limit is left open: ours are the first in order',
   ],
-  [/\/alertmanagers/, 'ours has an Alertmanager of its own'],
 ];
 
 test('status, headers and JSON are those of the real Prometheus', {
