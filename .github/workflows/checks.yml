@@ -34,6 +34,7 @@ jobs:
           - full exclusive
           - full containers
           - full compose
+          - full stack
           - full platforms
     # Not in a container: the image and the chart need the runner's Docker.
     runs-on: ubuntu-latest

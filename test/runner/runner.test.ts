@@ -208,8 +208,8 @@ test('suites are listed, exist, get their options and a fresh seed, and run ever
   for (const [name, { program }] of Object.entries(longSuites)) {
     assert.match(list, new RegExp(`^${name} +\\w`, 'm'));
     assert.notDeepEqual(globSync(program.slice(-1)), [], name);
-    // The first three run on each change. The last needs a newer Prometheus than .ci/install has.
-    if (!['upgrade', 'rollback', 'chart', 'ingestion'].includes(name))
+    // The first four run on each change. The last needs a newer Prometheus than .ci/install has.
+    if (!['upgrade', 'rollback', 'chart', 'stack', 'ingestion'].includes(name))
       assert.match(nightly, new RegExp(` ${name}\\n`));
   }
   const { status, stdout } = run([], '--suite', 'fuzz-promql', '--texts', '10', '--fresh-seeds');

@@ -128,6 +128,10 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     description: 'The Helm chart on a Kubernetes node (--install-only); needs Docker and TORCHRING_KUBE_UP',
     program: ['test/e2e/kubernetes/cluster.ts'],
   },
+  stack: {
+    description: 'The takeover of kube-prometheus-stack (--replicas 1|2); also needs TORCHRING_STACK_CHART',
+    program: ['test/e2e/kubernetes/stack/run.ts'],
+  },
 };
 
 export function suiteList(): string {

@@ -1,24 +1,4 @@
-/**
- * `npm run test:chart -- [--install-only]`: builds the image, starts a one-node Kubernetes, and runs chart.ts on its node.
- *
- * TORCHRING_KUBE_UP names a program with the commands `up`, `down`, `load IMAGE` and `exec COMMAND...`. The last runs
- * a command on the node, with kubectl and helm. The cluster needs a default storage class and the image busybox:local.
- * TORCHRING_IMAGE names an image that is already built.
- */
-import { execFileSync } from 'node:child_process';
-import { join } from 'node:path';
+/** `npm run test:chart -- [--install-only]`: runs chart.ts on a Kubernetes node. on_node.ts describes the variables. */
+import { runOnNode } from './on_node.ts';
 
-const kubeUp = process.env['TORCHRING_KUBE_UP'];
-if (!kubeUp) throw new Error('Set TORCHRING_KUBE_UP; see test/e2e/kubernetes/cluster.ts');
-const run = (program: string, ...words: string[]): void =>
-  void execFileSync(program, words, { stdio: 'inherit', cwd: join(import.meta.dirname, '../../..') });
-
-const image = process.env['TORCHRING_IMAGE'] || 'torchring:chart-test';
-if (!process.env['TORCHRING_IMAGE']) run('docker', 'build', '--network=host', '-t', image, '.');
-try {
-  run(kubeUp, 'up');
-  run(kubeUp, 'load', image);
-  run(kubeUp, 'exec', process.execPath, 'test/e2e/kubernetes/chart.ts', image, ...process.argv.slice(2));
-} finally {
-  run(kubeUp, 'down');
-}
+runOnNode('test/e2e/kubernetes/chart.ts');
