@@ -2,7 +2,7 @@
 # Read docs/switch/kube-prometheus-stack.md first. Nothing here changes the configuration that the running Prometheus reads.
 prometheus:
   # Two nodes that are evicted together would take the quorum.
-  podDisruptionBudget: {enabled: true, minAvailable: "", maxUnavailable: 1}
+  podDisruptionBudget: { enabled: true, minAvailable: "", maxUnavailable: 1 }
   prometheusSpec:
     # Two more than you run today.
     replicas: 3
@@ -14,19 +14,28 @@ prometheus:
         # Your registry. Leave `prometheusSpec.image` as it is: the operator generates the configuration for that version.
         image: torchring:0.10.0
         env:
-          - {name: TORCHRING_KUBERNETES_POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-          - {name: TORCHRING_CLUSTER_SECRET, valueFrom: {secretKeyRef: {name: torchring-cluster, key: secret}}}
-          - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-          - {name: PROMETHEUS, valueFrom: {fieldRef: {fieldPath: "metadata.labels['operator.prometheus.io/name']"}}}
-          - {name: SHARD, valueFrom: {fieldRef: {fieldPath: "metadata.labels['operator.prometheus.io/shard']"}}}
-          - {name: TORCHRING_CLUSTER_LISTEN_ADDRESS, value: "[$(POD_IP)]:7946"}
-          - {name: TORCHRING_CLUSTER_WORKER_PORTS, value: 7947-7954}
+          - { name: TORCHRING_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+          - {
+              name: TORCHRING_CLUSTER_SECRET,
+              valueFrom: { secretKeyRef: { name: torchring-cluster, key: secret } },
+            }
+          - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+          - {
+              name: PROMETHEUS,
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['operator.prometheus.io/name']" } },
+            }
+          - {
+              name: SHARD,
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['operator.prometheus.io/shard']" } },
+            }
+          - { name: TORCHRING_CLUSTER_LISTEN_ADDRESS, value: "[$(POD_IP)]:7946" }
+          - { name: TORCHRING_CLUSTER_WORKER_PORTS, value: 7947-7954 }
           # Pod 0, which is replaced last. With a `routePrefix` or TLS, change this URL and the probe's path.
-          - {name: TORCHRING_TAKE_OVER, value: "http://$(PROMETHEUS)-source-$(SHARD):9090"}
+          - { name: TORCHRING_TAKE_OVER, value: "http://$(PROMETHEUS)-source-$(SHARD):9090" }
         # Fails until the history is imported. Meanwhile the Service sends all clients to Prometheus, and its pods are not replaced.
-        readinessProbe: {httpGet: {path: /-/in-sync, port: http-web}}
+        readinessProbe: { httpGet: { path: /-/in-sync, port: http-web } }
         # Keeps serving until the pod has been removed from the Service.
-        lifecycle: {preStop: {exec: {command: [sleep, "5"]}}}
+        lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
 
 # Helm merges this map with yours. If your `extraManifests` is a list, turn it into a map first, or its objects are deleted.
 extraManifests:
