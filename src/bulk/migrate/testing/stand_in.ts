@@ -20,6 +20,10 @@ export interface Read {
 
 export interface StandInOptions {
   readonly isSampled?: boolean;
+  /** As Mimir's `max_labels_query_length`: the label API reads only this much of the end of a range, without a warning. */
+  readonly labelRangeMsMax?: number;
+  /** Is given the parameters of a request to the label API. Returns a truthy value if it has responded itself. */
+  readonly onLabels?: (parameters: URLSearchParams, response: ServerResponse) => unknown;
   readonly tls?: ServerOptions;
   readonly onRequest?: (request: IncomingMessage) => void;
   /** Returns a truthy value if it has responded itself. */
@@ -39,11 +43,14 @@ export async function startStandIn(
     if (pathname.endsWith('/status/config')) return void response.writeHead(404).end();
     const form = request.method === 'GET' ? searchParams : new URLSearchParams(String(body));
     const { matchers, fromMs, toMs } = selectionOf(pathname, form, body);
+    const isLabels = pathname.endsWith('/values');
+    if (isLabels && options.onLabels?.(form, response)) return;
+    const rangeMsMax = (isLabels && options.labelRangeMsMax) || Infinity;
     const series = stored
       .filter(({ labels }) => matchesAll(matchers, labels))
-      .map((one) => seriesWithin(one, fromMs, toMs))
+      .map((one) => seriesWithin(one, Math.max(fromMs, toMs - rangeMsMax), toMs))
       .filter(({ timestamps }) => timestamps.length > 0);
-    if (pathname.endsWith('/values')) {
+    if (isLabels) {
       const data = [...new Set(series.map(({ labels }) => labels.metricName))];
       return void response.end(JSON.stringify({ status: 'success', data }));
     }

@@ -8,7 +8,7 @@ import { shownTime } from '../../progress.ts';
 import type { Scope } from '../scope.ts';
 import { dayMs } from '../source.ts';
 import type { DownloadedSeries } from './downloaded_series.ts';
-import { labelValues } from './label_api.ts';
+import { metricNames } from './label_api.ts';
 import type { Protocol, SeriesSink } from './protocol.ts';
 import { SourceError } from './source_error.ts';
 import type { SourceServer } from './source_server.ts';
@@ -52,7 +52,7 @@ export class Downloader {
     signal: AbortSignal,
     onProgress: (share: number) => void,
   ): Promise<void> {
-    const names = await labelValues(this.#server, metricNameLabel, range, signal);
+    const names = await metricNames(this.#server, range, signal);
     if (this.#protocol.hasNamelessSeries && names.length > 0) names.push('');
     const pieces = this.#wholePieces(names, range);
     const weightOf = (piece: Piece): number =>

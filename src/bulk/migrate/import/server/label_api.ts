@@ -1,4 +1,7 @@
-/** What the source's label API says about its history. These requests read only the index. */
+/**
+ * What the source's label API says about its history. These requests read only the index, and cover short ranges:
+ * Mimir silently ignores all but the last `max_labels_query_length` of a range, and other servers refuse a long one.
+ */
 import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import { escapeName, metricNameLabel } from '../../../../lib/model/index.ts';
 import { dayMs } from '../source.ts';
@@ -12,6 +15,19 @@ const precisionMs = 3_600_000;
 const earliestMs = 1000;
 /** VictoriaMetrics cuts a list to this length without a warning, unless its -search.maxTagValues is raised. */
 const silentLimit = 100_000;
+
+const monthMs = 30 * dayMs;
+/** A search for the start of the history goes by month, and one for its end by day. After this many, one request covers the rest. */
+const windowsMax = { months: 120, days: 400 } as const;
+
+/** Divides `range` into windows of `lengthMs`, newest first. If there would be more than `countMax`, the last one is longer. */
+function windowsOf(range: TimeRange, lengthMs: number, countMax = Infinity): TimeRange[] {
+  const length = Math.min(countMax, Math.ceil((range.maxMs + 1 - range.minMs) / lengthMs));
+  return Array.from({ length }, (_, i) => {
+    const maxMs = range.maxMs - i * lengthMs;
+    return { minMs: i === length - 1 ? range.minMs : maxMs + 1 - lengthMs, maxMs };
+  });
+}
 
 const pathOf = (label: string): string => `/api/v1/label/${escapeName(label, 'values')}/values`;
 
@@ -42,6 +58,18 @@ export async function labelValues(
   return values;
 }
 
+/** All metric names in the range, sorted. It lists each day by itself. */
+export async function metricNames(
+  server: SourceServer,
+  range: TimeRange,
+  signal: AbortSignal,
+): Promise<string[]> {
+  const names = new Set<string>();
+  for (const day of windowsOf(range, dayMs))
+    for (const name of await labelValues(server, metricNameLabel, day, signal)) names.add(name);
+  return [...names].sort();
+}
+
 function hasSeries(server: SourceServer, range: TimeRange, signal: AbortSignal): Promise<boolean> {
   const query = new URLSearchParams({ ...parametersOf(range), limit: '1' });
   const read = (body: Buffer): boolean => {
@@ -54,7 +82,21 @@ function hasSeries(server: SourceServer, range: TimeRange, signal: AbortSignal):
   return server.request({ path: `${pathOf(metricNameLabel)}?${query}` }, () => wholeBody(read), signal);
 }
 
-/** A part of `range` that includes all the server's samples in it, found by bisection. Undefined if there are none. */
+/** A time at or shortly before the server's oldest sample in `range`. Undefined if there is none. */
+export async function oldestWithin(
+  server: SourceServer,
+  range: TimeRange,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  if (range.minMs > range.maxMs) return undefined;
+  for (const month of windowsOf(range, monthMs, windowsMax.months).reverse()) {
+    const hasUntil = (maxMs: number): Promise<boolean> => hasSeries(server, { ...month, maxMs }, signal);
+    if (await hasUntil(month.maxMs)) return bisect(month.minMs, month.maxMs, hasUntil);
+  }
+  return undefined;
+}
+
+/** A part of `range` that includes all the server's samples in it. Undefined if there are none. */
 export async function historyWithin(
   server: SourceServer,
   range: TimeRange,
@@ -62,14 +104,14 @@ export async function historyWithin(
 ): Promise<TimeRange | undefined> {
   if (range.minMs > range.maxMs) return undefined;
   if (range.maxMs - range.minMs <= precisionMs) return range;
-  const has = (minMs: number, maxMs: number): Promise<boolean> => hasSeries(server, { minMs, maxMs }, signal);
-  const isCurrent = await has(Math.max(range.minMs, range.maxMs - precisionMs), range.maxMs);
-  if (!isCurrent && !(await has(range.minMs, range.maxMs))) return undefined;
-  const minMs = await bisect(range.minMs, range.maxMs, (timeMs) => has(range.minMs, timeMs));
-  const maxMs = isCurrent
-    ? range.maxMs
-    : await bisect(range.maxMs, minMs, (timeMs) => has(timeMs, range.maxMs));
-  return { minMs, maxMs };
+  const minMs = await oldestWithin(server, range, signal);
+  if (minMs === undefined) return undefined;
+  for (const day of windowsOf({ ...range, minMs }, dayMs, windowsMax.days)) {
+    const hasFrom = (fromMs: number): Promise<boolean> =>
+      hasSeries(server, { ...day, minMs: fromMs }, signal);
+    if (await hasFrom(day.minMs)) return { minMs, maxMs: await bisect(day.maxMs, day.minMs, hasFrom) };
+  }
+  return { ...range, minMs };
 }
 
 /**

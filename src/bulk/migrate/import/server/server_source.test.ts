@@ -34,6 +34,7 @@ const expected: RawSamples = {};
 for (const series of stored) addRaw(expected, series);
 
 interface Setup extends StandInOptions {
+  readonly series?: readonly SeriesColumns[];
   readonly settings?: object;
   readonly retryForMs?: number;
   readonly scope?: ReturnType<typeof testScope>;
@@ -44,7 +45,7 @@ async function read(context: TestContext, protocol: ProtocolName, setup: Setup =
   const { retryForMs, scope = testScope({}, { nowMs }) } = setup;
   const file = join(temporaryDirectory(context), 'source.yml');
   writeFileSync(file, JSON.stringify(setup.settings ?? {}));
-  const url = await startStandIn(context, stored, setup);
+  const url = await startStandIn(context, setup.series ?? stored, setup);
   const server = new SourceServer(url, readServerSettings(file), {
     clock: systemClock,
     version: 'test',
@@ -188,6 +189,48 @@ test('a response with a warning, or a partial one, is never taken as complete', 
       expected,
     );
   }
+});
+
+/** A sample every six hours, between two ages in days. */
+function seriesAged(name: string, fromDays: number, toDays: number): SeriesColumns {
+  const timestamps = Float64Array.from(
+    { length: 4 * (fromDays - toDays) },
+    (_, at) => nowMs - fromDays * dayMs + (at * dayMs) / 4 + 60_000,
+  );
+  return { labels: Labels.fromRecord({ __name__: name, job: 'j' }), timestamps, values: timestamps };
+}
+
+test('no history is lost if the label API silently reads only the end of a long range', async (context) => {
+  const cases = [
+    // The history has a gap that is longer than the limit.
+    { days: 32, series: [seriesAged('old', 150, 145), seriesAged('new', 3, 0)] },
+    // It ended longer ago than the limit.
+    { days: 7, series: [seriesAged('old', 80, 45)] },
+    // A metric ends early in a period that is longer than the limit.
+    { days: 2, series: [seriesAged('long', 90, 0), seriesAged('a', 60, 59), seriesAged('b', 56, 55)] },
+  ];
+  for (const { days, series } of cases) {
+    const wanted: RawSamples = {};
+    for (const one of series) addRaw(wanted, one);
+    const scope = testScope({}, { nowMs, retentionMs: 365 * dayMs });
+    assertSameSamples(await read(context, 'query', { series, scope, labelRangeMsMax: days * dayMs }), wanted);
+  }
+});
+
+test('a source that refuses label requests for over 31 days can be imported', async (context) => {
+  const onLabels: Setup['onLabels'] = (parameters, response) =>
+    Number(parameters.get('end')) - Number(parameters.get('start')) > (31 * dayMs) / 1000 &&
+    response.writeHead(400).end('the query time range exceeds the limit');
+  const scope = testScope({}, { nowMs, retentionMs: 365 * dayMs });
+  assertSameSamples(await read(context, 'remote-read', { onLabels, scope }), expected);
+});
+
+test('a limit on the search for vmrange histograms causes only a warning', async (context) => {
+  const onLabels: Setup['onLabels'] = (parameters, response) =>
+    parameters.has('match[]') && response.writeHead(422).end('the number of matching timeseries exceeds 10');
+  const scope = testScope({}, { nowMs });
+  assertSameSamples(await read(context, 'victoriametrics', { onLabels, scope }), expected);
+  assert.match([...scope.findings.warnings].join(), /Failed to list the histograms.*exceeds 10/);
 });
 
 test('a refusal stops the import at once', async (context) => {

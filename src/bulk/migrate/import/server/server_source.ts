@@ -10,9 +10,10 @@ import { DownloadedPeriods } from './downloaded_periods.ts';
 import { Downloader } from './downloader.ts';
 import { type ExternalLabels, externalLabelsOf } from './external_labels.ts';
 import { InstantQuery } from './instant_query.ts';
-import { historyWithin, labelValues } from './label_api.ts';
+import { historyWithin, labelValues, oldestWithin } from './label_api.ts';
 import type { Protocol } from './protocol.ts';
 import { RemoteRead } from './remote_read.ts';
+import { SourceError } from './source_error.ts';
 import type { SourceServer } from './source_server.ts';
 import { VictoriaExport } from './victoria_export.ts';
 
@@ -30,6 +31,8 @@ export interface ServerSourceOptions {
 /** The length of the sample from which the size of the history is estimated. */
 const surveyMs = 300_000;
 const namedMetricsMax = 20;
+/** How far before the retention the import looks for samples to warn of. */
+const expiredSearchMs = 5 * 365 * dayMs;
 
 export async function openServer(
   server: SourceServer,
@@ -75,13 +78,7 @@ async function protocolOf(
 ): Promise<Protocol> {
   if (protocol === 'query') return new InstantQuery(server, findings.warnings);
   if (protocol === 'victoriametrics') {
-    const names = await labelValues(server, metricNameLabel, range, signal, '{vmrange!=""}');
-    const more = names.length > namedMetricsMax ? ` and ${names.length - namedMetricsMax} more` : '';
-    if (names.length > 0) {
-      findings.warnings.add(
-        `These histograms have vmrange labels instead of le, so histogram_quantile() does not work on them: ${names.slice(0, namedMetricsMax).join(', ')}${more}.`,
-      );
-    }
+    await warnOfVmranges(server, range, findings.warnings, signal);
     return new VictoriaExport(server, findings.warnings);
   }
   const external = externalLabels ?? (await externalLabelsOf(server, signal));
@@ -95,17 +92,37 @@ async function protocolOf(
   return new RemoteRead(server, external ?? {}, range);
 }
 
+async function warnOfVmranges(
+  server: SourceServer,
+  range: TimeRange,
+  warnings: Set<string>,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    const names = await labelValues(server, metricNameLabel, range, signal, '{vmrange!=""}');
+    if (names.length === 0) return;
+    const more = names.length > namedMetricsMax ? ` and ${names.length - namedMetricsMax} more` : '';
+    warnings.add(
+      `These histograms have vmrange labels instead of le, so histogram_quantile() does not work on them: ${names.slice(0, namedMetricsMax).join(', ')}${more}.`,
+    );
+  } catch (error) {
+    // This search reads the series of the whole history, so it can hit a limit that the import itself stays below.
+    if (!(error instanceof SourceError) || error.kind !== 'limit') throw error;
+    warnings.add(
+      `Failed to list the histograms with vmrange labels, on which histogram_quantile() does not work. They are still imported. ${error.message}`,
+    );
+  }
+}
+
 async function warnOfExpired(server: SourceServer, scope: Scope, signal: AbortSignal): Promise<void> {
   const { selected, stored, cluster, findings } = scope;
-  const before = {
-    minMs: Math.max(0, Math.ceil(selected.minMs)),
-    maxMs: Math.floor(Math.min(stored.minMs - 1, selected.maxMs)),
-  };
-  const expired = await historyWithin(server, before, signal);
-  if (expired === undefined) return;
-  const days = Math.ceil((cluster.nowMs - expired.minMs) / dayMs) + 1;
+  const maxMs = Math.floor(Math.min(stored.minMs - 1, selected.maxMs));
+  const minMs = Math.max(0, Math.ceil(selected.minMs), maxMs - expiredSearchMs);
+  const oldestMs = await oldestWithin(server, { minMs, maxMs }, signal);
+  if (oldestMs === undefined) return;
+  const days = Math.ceil((cluster.nowMs - oldestMs) / dayMs) + 1;
   findings.warnings.add(
-    `Skipping the samples from about ${shownTime(expired.minMs)} to ${shownTime(expired.maxMs)}: they are older than the cluster's retention of ` +
+    `Skipping the samples from about ${shownTime(oldestMs)} to ${shownTime(maxMs)}: they are older than the cluster's retention of ` +
       `${formatDuration(cluster.retentionMs)}. To keep them, set --storage.tsdb.retention.time=${days}d or more on every node and import again.`,
   );
 }
