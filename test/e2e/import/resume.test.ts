@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { importSamples, Progress } from '../../../src/bulk/migrate/index.ts';
+import { importSamples, Progress, readServerSettings } from '../../../src/bulk/migrate/index.ts';
 import { assertSameSamples, filtered, sampleCount } from '../../../src/bulk/migrate/testing/raw_samples.ts';
 import { unpackFixture } from '../../../src/bulk/migrate/testing/sources.ts';
+import { startStandIn } from '../../../src/bulk/migrate/testing/stand_in.ts';
 import { openTransfer } from '../../../src/cli/client/transfer_client.ts';
 import { systemClock } from '../../../src/lib/base/index.ts';
 import { Labels } from '../../../src/lib/model/index.ts';
@@ -97,4 +98,51 @@ test('an interrupted import resumes, and its verification finds samples that are
   );
   assertSameSamples(await readRaw(node.url, 'app'), expected);
   assert.deepEqual(readdirSync(stateDirectory), []);
+});
+
+test('an import from a URL resumes with a later --start, but not with the token of another tenant', async (context) => {
+  const work = testDirectory(context);
+  writeFileSync(join(work, 'prometheus.yml'), '{}');
+  const [node] = await startCluster(context, 1, join(work, 'prometheus.yml'), ['--web.enable-admin-api']);
+  assert.ok(node);
+  const client = await openTransfer({ url: node.url });
+  context.after(() => client.close());
+  const nowMs = Date.now();
+  const oldestMs = nowMs - 4 * 86_400_000;
+  const timestamps = Float64Array.from({ length: 96 }, (_, hour) => oldestMs + hour * 3_600_000);
+  const labels = Labels.fromRecord({ __name__: 'a' });
+  // The oldest period fails, so every run is interrupted.
+  const path = await startStandIn(context, [{ labels, timestamps, values: timestamps }], {
+    onRead: ({ series, response }) => series[0]?.timestamps[0] === oldestMs && response.writeHead(403).end(),
+  });
+
+  async function run(token: string, minMs: number, url = path): Promise<string> {
+    writeFileSync(join(work, 'source.yml'), `authorization: {credentials: ${token}}`);
+    const server = { version: 'test', settings: readServerSettings(join(work, 'source.yml')) };
+    let output = '';
+    const print = (line: string) => {
+      output += `${line.trim()}\n`;
+    };
+    const range = { minMs, maxMs: nowMs };
+    const selection = { selectors: [], range, labels: [], replicaLabels: [], normalizes: false };
+    await importSamples(
+      { ...selection, format: 'query', path: url, server, isDryRun: false, stateDirectory: work },
+      { client, clock: systemClock, progress: new Progress(print, systemClock, false), print },
+    ).catch((error: unknown) => print(String(error)));
+    return output;
+  }
+
+  assert.match(await run('team-a', oldestMs - 2000), /the import stopped: .*403/);
+  assert.doesNotMatch(await run('team-b', oldestMs - 2000), /Resuming/);
+  assert.match(await run('team-a', oldestMs - 1000), /Resuming after/);
+
+  for (const [status, advice] of [
+    [401, /401.*--source\.config\.file/],
+    [404, /404.*precedes \/api\/v1\//],
+  ] as const) {
+    const url = await startStandIn(context, [], {
+      onLabels: (_, response) => response.writeHead(status).end(),
+    });
+    assert.match(await run('team-a', oldestMs, url), advice);
+  }
 });

@@ -16,6 +16,7 @@ import { ResumeFile } from './resume_file.ts';
 import { type ImportSelection, Scope } from './scope.ts';
 import { openServer, type ProtocolName } from './server/server_source.ts';
 import type { ServerSettings } from './server/settings.ts';
+import { SourceError } from './server/source_error.ts';
 import { SourceServer, type SourceServerOptions } from './server/source_server.ts';
 import type { Source } from './source.ts';
 
@@ -88,14 +89,31 @@ async function originOf(options: ImportOptions, { clock, progress }: ImportConte
   const server = new SourceServer(path, settings, { ...access, clock, onRetry });
   const externalLabels = keepsExternalLabels ? {} : undefined;
   const { signal } = new AbortController();
-  const { httpHeaders, basicAuth } = settings.httpClientConfig;
+  const { httpHeaders, basicAuth, authorization, oauth2, tlsConfig } = settings.httpClientConfig;
+  // Any of these can select the tenant, and one tenant's progress must not skip the periods of another.
+  const identity = [settings.headers, httpHeaders, basicAuth?.username, authorization, oauth2, tlsConfig];
   return {
     name: server.url,
-    // Headers and the user name select the tenant.
-    variant: [keepsExternalLabels, settings.headers, httpHeaders, basicAuth?.username],
-    open: (scope) => openServer(server, { protocol: format, externalLabels, signal }, scope, progress),
+    variant: [keepsExternalLabels, identity],
+    open: (scope) =>
+      openServer(server, { protocol: format, externalLabels, signal }, scope, progress).catch(withAdvice),
     close: () => server.close(),
   };
+}
+
+/** Says what to check after the usual mistakes in a first attempt. */
+function withAdvice(error: unknown): never {
+  const status = error instanceof SourceError ? error.status : undefined;
+  if (status === 401 || status === 403)
+    throw new Error(
+      `${errorText(error)}. Check the source's credentials and headers in --source.config.file`,
+    );
+  if (status === 404) {
+    throw new Error(
+      `${errorText(error)}. Check that the URL is what precedes /api/v1/, and that the subcommand suits this server`,
+    );
+  }
+  throw error;
 }
 
 async function importFrom(origin: Origin, options: ImportOptions, context: ImportContext): Promise<boolean> {
@@ -142,7 +160,8 @@ async function copyAndVerify(
   const command = [
     origin.name,
     selectors,
-    range,
+    // The key of a server's period has its own range, so an import with --start=1y can resume although that time has moved.
+    options.server === undefined ? range : undefined,
     labels,
     normalizes,
     options.replicaLabels,
