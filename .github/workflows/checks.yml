@@ -61,6 +61,7 @@ jobs:
             config/testdata
             model/rulefmt/testdata
             promql/promqltest/testdata
+            web/api/v1/testdata
       - uses: actions/checkout@v6
         with:
           repository: prometheus/alertmanager
