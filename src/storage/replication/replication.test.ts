@@ -304,15 +304,15 @@ test('metrics show sent records, catch-ups, queued bytes and lagging replicas', 
   world.peer = undefined;
   world.append('one');
   await world.pass(0);
-  // Records, shards copied, bytes waiting, replicas late.
-  const [records, copied, waiting, late] = await read();
-  assert.deepEqual([records, copied, late], [1, 1, 1]);
+  // Records, shards copied, bytes waiting, replicas late, and those of them that only balance.
+  const [records, copied, waiting, late, balancing] = await read();
+  assert.deepEqual([records, copied, late, balancing], [1, 1, 1, 0]);
   assert.ok((waiting ?? 0) > 0);
   world.peer = 'ok';
   await world.pass(300);
   world.table({});
   await world.pass(0);
-  assert.deepEqual(await read(), [1, 1, 0, 0]);
+  assert.deepEqual(await read(), [1, 1, 0, 0, 0]);
 });
 
 test('the timeout of a flapping replica doubles, and resets after five minutes', async () => {
