@@ -1,4 +1,8 @@
-/** A worker's decoders. Senders with other protocols, tenants or selectors need their own series caches, which share one budget. */
+/**
+ * Keeps one decoder for each sender on this worker. A decoder caches the series that it has decoded, and the result
+ * depends on the sender's protocol, tenant and selectors, so senders cannot share a cache. All caches share one memory
+ * budget.
+ */
 import { randomBytes } from 'node:crypto';
 import {
   admission,
@@ -17,26 +21,36 @@ import type { ClusterView, OtlpRequest, RemoteWriteRequest } from '../../shards/
 import { isPlacementOf, Placer } from '../batch_split.ts';
 import type { IngestOutcome } from '../ingest_outcome.ts';
 
-/** Bytes of a request, uncompressed. */
+/** The maximum size of a request after decompression. */
 export const requestBytesMax: number = 64 * 1024 * 1024;
-/** After this many samples are refused by a limit, the sender with the most of them loses its series cache. */
+/**
+ * Series that a limit refuses would fill the caches. So once limits have refused this many samples of all senders
+ * together, the sender with the most refused samples loses its cache.
+ */
 const limitedMax = 20_000;
 const decodersMax = 1_024;
-/** Of a decoder with an empty cache. */
+/** The estimated memory of a decoder whose cache is empty. */
 const decoderBytes = 20_000;
-/** A cache grows by whole requests, so all may exceed the budget by this factor before one is dropped. */
+/**
+ * A cache can exceed its share of the budget by the series of one request. So a decoder is evicted only when all caches
+ * together take 25% more than the budget.
+ */
 const excessMax = 1.25;
-/** A part that is sent twice costs about twice what fingerprints save, so they pay while less than half of the parts need labels. */
+/**
+ * An entry worker can send a short fingerprint in place of a series' labels. If this worker does not know a
+ * fingerprint, the part is sent again, which costs about twice what fingerprints save. So they are used only while less
+ * than half of the parts need labels.
+ */
 const labelledShareMax = 1 / 2;
-/** The weight of the latest part in that share. */
+/** The share of parts that need labels is a moving average, in which the latest part has this weight. */
 const shareWeight = 1 / 16;
 
-/** All of a request but its body. */
+/** The settings of a request, such as its protocol, tenant and relabeling. */
 export type SenderRules = Omit<RemoteWriteRequest, 'body'> | Omit<OtlpRequest, 'body'>;
 
 export interface Sender {
   readonly rules: SenderRules;
-  /** The rules as JSON. */
+  /** `rules` as JSON, which identifies the sender. */
   readonly key: string;
 }
 
@@ -47,11 +61,17 @@ type Decoder = RemoteWriteDecoder | RemoteWrite2Decoder | InstanceType<Otlp['Otl
 
 export interface Decoding {
   readonly decoded: DecodedRemoteWrite | DecodedOtlp;
-  /** Call it once the batch is stored or abandoned. */
+  /**
+   * Call it once the batch is stored or abandoned. It lets the decoder reuse the batch's buffers, and counts refused
+   * samples.
+   */
   settle(outcome: IngestOutcome): void;
 }
 
-/** Nothing of the part is stored. The entry sends it again, with the labels of the series at these positions. */
+/**
+ * The response to a part with fingerprints that this worker does not know. None of the part's samples were stored. The
+ * entry worker sends it again, with the labels of the series at the positions in `missing`.
+ */
 export interface MissingLabels {
   readonly missing: readonly number[];
 }
@@ -60,12 +80,12 @@ export class Decoders {
   readonly #hashSeed = systemRandom().below(2 ** 32);
   readonly #texts = new TextCache(this.#hashSeed);
   readonly #budgetBytes: () => number;
-  // All by the sender's key.
+  // The next four collections are indexed by `Sender.key`.
   readonly #decoders = new Map<string, Decoder>();
   readonly #consumers = new FairPool<string>();
   readonly #bytes = new FairPool<string>();
   readonly #limited = new FairPool<string>();
-  /** The relabeling of the newest decoder, as JSON. */
+  /** The relabeling rules of the most recently created decoder, as JSON. */
   #relabeling = '[]';
   #otlp: Otlp | undefined;
 
@@ -85,18 +105,21 @@ export class Decoders {
     return this.#bytes.used;
   }
 
-  /** Undefined while most parts have series that are not cached: a cold or full cache, or series that are dropped. */
+  /**
+   * The key with which entry workers compute fingerprints for this worker. Undefined while most parts contain series
+   * that are not cached, for example because the cache is cold or full, or because the series are dropped.
+   */
   get offeredKey(): string | undefined {
     return this.#labelledShare < labelledShareMax ? this.#key : undefined;
   }
 
-  /** Must have resolved before OTLP is decoded. */
+  /** Loads the OTLP code on first use. Await it before decoding an OTLP request. */
   async loadOtlp(): Promise<Otlp> {
     this.#otlp ??= await loadOtlp();
     return this.#otlp;
   }
 
-  /** The request is uncompressed, and no longer needed once this returns. Throws RemoteRequestError. */
+  /** `request` must be uncompressed. The caller may reuse its buffer once this returns. Throws RemoteRequestError. */
   decode(sender: Sender, request: Uint8Array): Decoding {
     const decoder = this.#decoderOf(sender);
     return this.#decoding(
@@ -106,7 +129,7 @@ export class Decoders {
     );
   }
 
-  /** The same for a part from another worker, which may have fingerprints. */
+  /** Like `decode`, for a part from another worker. With remote write 1.0, it may have fingerprints in place of labels. */
   decodeForwarded(sender: Sender, part: Uint8Array): Decoding | MissingLabels {
     const decoder = this.#decoderOf(sender);
     if (!(decoder instanceof RemoteWriteDecoder)) return this.decode(sender, part);
@@ -116,13 +139,13 @@ export class Decoders {
     return this.#decoding(sender, decoder, decoded);
   }
 
-  /** What `decodeForwarded` would miss now. */
+  /** Returns the positions of the part's series whose fingerprints are not in the cache now. */
   missingIn(sender: Sender, part: Uint8Array): readonly number[] {
     const decoder = this.#decoderOf(sender);
     return decoder instanceof RemoteWriteDecoder ? decoder.missingIn(part) : [];
   }
 
-  /** Runs the decoder, and then keeps all caches within the budget. */
+  /** Calls `decode`, and then evicts decoders if they exceed the memory budget or `decodersMax`. */
   #within<T>({ key, rules }: Sender, decoder: Decoder, decode: () => T): T {
     try {
       return decode();
@@ -147,7 +170,7 @@ export class Decoders {
     return { decoded, settle };
   }
 
-  /** For the series of other workers, of which nothing is kept. */
+  /** Decodes with a temporary decoder, so that series which belong to other workers do not fill this worker's caches. */
   decodeUncached({ rules }: Sender, request: Uint8Array): Decoding {
     const decoder = this.#newDecoder(rules, this.#budgetBytes);
     return { decoded: decodeWith(decoder, request), settle: () => undefined };
@@ -167,7 +190,8 @@ export class Decoders {
   #decoderOf({ key, rules }: Sender): Decoder {
     let decoder = this.#decoders.get(key);
     if (decoder === undefined) {
-      // The caches of an earlier policy would keep their share of the memory.
+      // When the policy's relabeling changes, every sender gets a new key. Drop the old decoders, which would otherwise
+      // keep their share of the budget without being used.
       const relabeling = JSON.stringify(rules.relabeling ?? []);
       if (relabeling !== this.#relabeling) this.#forget([...this.#decoders.keys()]);
       this.#relabeling = relabeling;
@@ -178,7 +202,7 @@ export class Decoders {
     return decoder;
   }
 
-  /** An equal share, or all that the others leave. */
+  /** A sender's cache may take an equal share of the budget, or all that the other caches leave free if that is more. */
   #budgetOf(key: string): number {
     const othersBytes = this.#bytes.used - this.#bytes.sizeOf(key);
     return Math.max(this.#budgetBytes() / this.#decoders.size, this.#budgetBytes() - othersBytes);

@@ -58,7 +58,7 @@ test('a warm or full OTLP cache gives the batches of an empty one, which later r
     const options = { rules: otlp.rules(), sender: otlp.sender(), hashSeed: seed };
     const warm = new OtlpDecoder({ ...options, cacheBytes: () => cacheBytes });
     const requests = Array.from({ length: 25 }, () => encodeOtlp(otlp.request()));
-    // A budget below 0 is exceeded from the start, so that not even the points of one request share an entry.
+    // A negative budget disables the cache, so that not even the points of one request share an entry.
     const expected = requests.map((bytes) =>
       contentOf(new OtlpDecoder({ ...options, cacheBytes: () => -1 }).decode(bytes)),
     );

@@ -1,4 +1,4 @@
-/** The tally of a part of an OTLP request, given what was translated and what the shards have stored. */
+/** Counts the stored, refused and untranslated data points of one part of an OTLP request. */
 
 import type { DecodedOtlp } from '../../../formats/remote/index.ts';
 import { deltaStartTime, type Labels, metricNameLabel, type WriteBatch } from '../../../lib/model/index.ts';
@@ -7,8 +7,11 @@ import type { IngestOutcome } from '../ingest_outcome.ts';
 import { tallyOf, type WriteTally } from './write_tally.ts';
 
 /**
- * Two kinds of refused sample do not fail the request: a generated one (`target_info`, a zero at a start time), and a delta that another
- * has overtaken. The latter is reported as a partial success, like the points that were not translated.
+ * Two kinds of refused sample do not fail the request:
+ *
+ * - A sample that the translation generated, which is `target_info` or the zero at a series' start time.
+ * - A delta that arrived after a newer delta of its series. The client is told about it in a partial success, as it is
+ *   about data points that could not be translated.
  */
 export function otlpTally(decoded: DecodedOtlp, outcome: IngestOutcome): WriteTally {
   const { batch, dropped, targetInfoAt } = decoded;
@@ -28,5 +31,5 @@ export function otlpTally(decoded: DecodedOtlp, outcome: IngestOutcome): WriteTa
 const labelsAt = ({ series, refs }: WriteBatch, at: number): Labels =>
   series.at(refs[at] as number) as Labels;
 
-/** A classic histogram's point is counted by its `_count` sample. */
+/** One histogram data point becomes several samples. Only its `_count` sample is counted, so that the point counts once. */
 const isHistogramPart = (labels: Labels): boolean => /_(bucket|sum)$/.test(labels.get(metricNameLabel) ?? '');

@@ -1,7 +1,9 @@
 /**
- * The payload of a `part` request, whose response is a PartResponse as JSON:
+ * The wire format of a `part` request, with which the entry worker forwards a part to its owner:
  *
- *     entry · number · previous (varints, see PartNumber) · the sender's rules (JSON text) · is a snappy block (u8) · the part
+ *     entry · own · previous (varints, see PartNumber) · the sender's rules (JSON text) · is compressed (u8) · the part
+ *
+ * A compressed part is a snappy block. The response is a PartResponse as JSON.
  */
 import { ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import type { MissingLabels, Sender } from './decoders.ts';
@@ -16,7 +18,10 @@ export interface ForwardedPart {
 }
 
 export type PartResponse = (WriteTally | MissingLabels) & {
-  /** The owner's key for fingerprints, in hex. Absent while it would not know them. */
+  /**
+   * The key for the fingerprints in later parts, in hex. Absent while the owner wants labels (see
+   * `Decoders.offeredKey`).
+   */
   readonly key?: string | undefined;
 };
 

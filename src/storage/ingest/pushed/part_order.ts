@@ -1,41 +1,50 @@
 /**
- * Starts the parts that one entry has for one sender in the order in which it cut them. A later part would otherwise overtake one
- * that waits for its labels, travels in chunks or is stored in pieces, whose samples would then be out of order.
+ * Makes the owner store parts in the order in which the entry worker cut them. There is one queue for each pair of
+ * entry worker and sender. A part can be slow because it waits for missing labels, is transferred in chunks, or is
+ * stored in pieces. Without the queue a later part would overtake it, and the slow part's samples would be out of
+ * order.
  */
 import type { Clock, Timer } from '../../../lib/base/index.ts';
 
 /**
- * How long a part keeps its place, however it spends that time, so that the waits behind a slow shard do not add up. The entry of
- * a part that has not arrived may have stopped. A part that loses its place is stored behind those that overtake it.
+ * The longest time for which a part blocks the parts behind it. Its own wait in the queue counts too, so the waits
+ * behind a slow shard do not add up. The limit also covers a part that never arrives because its entry worker has
+ * stopped. After this time later parts go ahead, and the part is stored after them.
  */
 const holdMaxMs = 2_000;
-/** Beyond this, idle queues are forgotten. */
+/** When there are this many queues, the empty ones are deleted. */
 const queuesMax = 4_096;
 
 export interface PartNumber {
-  /** Random per worker start. */
+  /** Identifies the entry worker. It is chosen at random when that worker starts. */
   readonly entry: number;
-  /** Counts the entry's parts, from 1. */
+  /** This part's sequence number. The entry worker numbers all its parts, starting at 1. */
   readonly own: number;
-  /** The sender's part before it for the same worker, if that has no response yet. Otherwise 0. */
+  /** The number of the previous part with the same sender and owner. 0 if that part already has its response. */
   readonly previous: number;
 }
 
 export interface Turn {
-  /** Undefined once no earlier part waits, or the turn has ended. */
+  /**
+   * Resolves when this part may start. Undefined if it may start now, because it is first in the queue or its turn has
+   * ended.
+   */
   readonly ready: Promise<void> | undefined;
   /** Whether a later part has started. */
   readonly isOvertaken: boolean;
   /** Call it when the part is handed to its shards. */
   start(): void;
-  /** Lets the next part start. Further calls do nothing. */
+  /** Removes this part from the queue, so that the next one can start. Further calls do nothing. */
   end(): void;
-  /** Ends the turn `holdMaxMs` after the first call. A part that starts at once needs no timer. */
+  /**
+   * Starts the timer that ends the turn after `holdMaxMs`, unless it is running. A part that starts at once needs no
+   * timer.
+   */
   hold(): void;
 }
 
 class Queue {
-  /** By number. */
+  /** Sorted by part number. */
   readonly turns: QueuedTurn[] = [];
   lastStarted = 0;
   lastEnded = 0;
@@ -91,14 +100,17 @@ class QueuedTurn implements Turn {
 export class PartOrder {
   readonly #clock: Clock;
   readonly #queues = new Map<string, Queue>();
-  /** Numbers the parts that come without one. */
+  /** The last number given to a part that this worker cut for itself. Such parts have no PartNumber. */
   #lastOwn = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  /** The turn of a part that has arrived. One without a number goes behind the others that have none. */
+  /**
+   * Adds a part to its queue. If the previous part has not arrived yet, a place is kept for it. Parts that this worker
+   * cut for itself have no `number`, and wait in a separate queue in the order of the calls.
+   */
   enter(senderKey: string, number?: PartNumber): Turn {
     const queue = this.#queueOf(`${number?.entry} ${senderKey}`);
     if (number === undefined) return new QueuedTurn(++this.#lastOwn, queue, this.#clock);

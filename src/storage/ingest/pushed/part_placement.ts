@@ -1,6 +1,7 @@
 /**
- * Chooses the worker that decodes each series of a request: the owner of its shard, as far as the labels as sent can tell.
- * That worker places the decoded series again, so a wrong choice costs a second hop, and nothing else.
+ * Chooses the worker that decodes each series of a request. It should be the owner of the series' shard, but the choice
+ * uses the labels as the client sent them, before relabeling. The chosen worker computes the shard again after
+ * decoding, so a wrong choice only costs a second network hop.
  */
 import type { ShardTable } from '../../../cluster/index.ts';
 import {
@@ -15,28 +16,32 @@ import {
 } from '../../../formats/remote/index.ts';
 import { SentPlacer } from './sent_placer.ts';
 
-/** Throws RemoteRequestError. */
+/** Cuts a request into the parts that `choice` assigns its series to. Throws RemoteRequestError. */
 export type Cut = (request: Uint8Array, choice: PartChoice) => Parts;
 
 export interface Destination {
   readonly owner: string;
   readonly worker: string;
-  /** Those that the part's series are expected in. */
+  /** The shards that the part's series are expected to belong to. */
   readonly shards: number[];
 }
 
-/** Relabeling that can merge series must see all of them in one decoder, or their collisions would go unreported. */
+/**
+ * Whether a request can be cut before it is relabeled. It cannot if relabeling may change `job` or `instance`. Two
+ * series from different parts could then get the same labels, and only a decoder that sees both can report that
+ * collision.
+ */
 export const canPlaceAsSent = (sender: WriteRules): boolean =>
   !mayChangeLabel(sender, 'job') && !mayChangeLabel(sender, 'instance');
 
 export class PartPlacement implements PartChoice {
-  /** By part. The own part has none. */
+  /** The destination of each part, by the part's index. The part that stays on this worker has no entry. */
   readonly destinations: Map<number, Destination> = new Map();
   readonly #table: ShardTable;
   readonly #placer: SentPlacer;
   readonly #workerOf: (owner: string, shard: number) => string | undefined;
   readonly #mayMerge: boolean;
-  /** -1 until the shard has a series. */
+  /** The index of the part for each shard, or -1 until a series of that shard has been seen. */
   readonly #byShard: Int32Array;
   readonly #byWorker = new Map<string | undefined, number>([[undefined, ownPart]]);
 
@@ -53,7 +58,7 @@ export class PartPlacement implements PartChoice {
     this.#mayMerge = mayMergeSeries(sender);
   }
 
-  /** Cutting the same request again gives the same parts, whatever has become of the table. */
+  /** Cutting the same request again gives the same parts, even if the cluster's shard table has changed since. */
   cut(request: Uint8Array, cut: Cut): Parts {
     this.#placer.forgetTarget();
     return cut(request, this);
@@ -65,7 +70,8 @@ export class PartPlacement implements PartChoice {
   }
 
   ofSeries(labels: SentLabels): number {
-    // Relabeling may change the labels that place this series.
+    // This series' shard depends on more labels than `job` and `instance`. If relabeling may change those, decode it
+    // here.
     return this.#mayMerge ? ownPart : this.#partOf(this.#placer.ofSeries(labels));
   }
 

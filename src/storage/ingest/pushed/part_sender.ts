@@ -1,4 +1,8 @@
-/** Sends parts to their owners: with fingerprints where the owner has offered its key, and again with the labels that it lacks. */
+/**
+ * Sends parts to their owners. If an owner has offered a fingerprint key, each series is sent as a short fingerprint in
+ * place of its labels. If the owner does not know some fingerprints, the part is sent again with the labels of those
+ * series.
+ */
 import { Fingerprinter, type RemoteWriteMetrics, withFingerprints } from '../../../formats/remote/index.ts';
 import { CodedError, type Random, snappyCompress } from '../../../lib/base/index.ts';
 import { requestKinds } from '../../../lib/rpc/index.ts';
@@ -10,17 +14,20 @@ import type { PartNumber } from './part_order.ts';
 import type { Destination } from './part_placement.ts';
 import type { WriteTally } from './write_tally.ts';
 
-/** The owner gets the time to report that its own deadline has passed. */
+/** This is 3 s longer than the owner's own deadline, so that the owner's timeout error can still arrive. */
 const deadlineMs = routeDeadlineMs + 3_000;
-/** A restarted worker may get another port, so keys are forgotten when there are more than any cluster has workers. */
+/**
+ * A restarted worker may get another port, which leaves its old key in the map. So the map is cleared at this size,
+ * which is more than any cluster has workers.
+ */
 const keysMax = 16_384;
 
 export interface OutgoingPart {
   readonly destination: Destination;
   readonly sender: Sender;
-  /** Only valid during the call. */
+  /** The buffer is reused, so it must be read before `send` first awaits. */
   readonly bytes: Uint8Array;
-  /** The same bytes at a later time. */
+  /** Returns the same bytes again, for a later attempt. */
   readonly cutAgain: () => Uint8Array;
 }
 
@@ -34,9 +41,12 @@ export class PartSender {
   readonly #deps: PartSenderDeps;
   readonly #entry: number;
   #lastNumber = 0;
-  /** By worker. */
+  /** The fingerprint key that each worker has offered. */
   readonly #keys = new Map<string, { readonly hex: string; readonly fingerprinter: Fingerprinter }>();
-  /** By worker and sender: the number of the last part, until it has its response. */
+  /**
+   * For each pair of worker and sender, the number of the last part sent. The entry is deleted when that part has its
+   * response.
+   */
   readonly #unanswered = new Map<string, number>();
 
   constructor(deps: PartSenderDeps) {
@@ -44,11 +54,12 @@ export class PartSender {
     this.#entry = deps.random.below(2 ** 47);
   }
 
-  /** After a rejection the part may still be stored. */
+  /** If the promise rejects, the owner may still have stored the part, or may store it later. */
   async send(part: OutgoingPart, signal: AbortSignal): Promise<WriteTally> {
     const { peers } = this.#deps;
     const { destination, sender } = part;
-    // Until a node's workers are known, any of them may get a part, and each has its own key and order.
+    // Until this worker knows how to reach each worker of the node, any of them may receive the part. Fingerprints and
+    // the order of parts work only with one particular worker, so neither is used until then.
     const isKnown = peers.reachesWorker(destination.owner, destination.shards[0] as number);
     const stream = `${destination.worker} ${sender.key}`;
     const number = {
@@ -74,7 +85,7 @@ export class PartSender {
   ): Promise<WriteTally> {
     const { sender, bytes, cutAgain, destination } = part;
     const attempt = async (body: Uint8Array, hasLabels: boolean): Promise<PartResponse> => {
-      // Fingerprints and values do not compress.
+      // Only a part with labels is compressed, because fingerprints and sample values hardly shrink.
       const sent = { number, sender, isCompressed: hasLabels, body: hasLabels ? snappyCompress(body) : body };
       const response = decodeResponse(await this.#request(part, encodePart(sent), signal));
       this.#noteKey(destination.worker, response.key);
@@ -87,7 +98,7 @@ export class PartSender {
       this.#deps.metrics.resentParts.inc();
       response = await attempt(withFingerprints(cutAgain(), fingerprinter, response.missing), true);
     }
-    // The owner has replaced its cache meanwhile.
+    // The owner has lost more series from its cache since the first attempt, so send the labels of all series.
     if ('missing' in response) response = await attempt(cutAgain(), true);
     if ('missing' in response)
       throw new CodedError(actorErrorCodes.unavailable, 'the owner asks for labels that it has');

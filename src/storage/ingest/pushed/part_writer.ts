@@ -1,4 +1,7 @@
-/** Decodes and stores the parts of remote write and OTLP requests. A worker normally gets the parts with its own series. */
+/**
+ * Decodes and stores the parts of remote write and OTLP requests. Normally this worker owns the shards of all series in
+ * a part. If it does not, the router forwards the other series.
+ */
 import { uncompressWrite } from '../../../formats/remote/index.ts';
 import { type Clock, CodedError, type Logger, snappySize } from '../../../lib/base/index.ts';
 import { withOwnedMetadata } from '../../../lib/model/index.ts';
@@ -23,11 +26,14 @@ import { emptyTally, tallyOf, tallyOfError, type WriteTally } from './write_tall
 /** A part can be larger than its request, because renumbered references and converted JSON may take more bytes. */
 const partBytesMax = 8 * requestBytesMax;
 /**
- * Of the parts of other workers that wait or are being stored here. Each entry's admission bounds only its own
- * requests, and all of them may wait for one slow owner.
+ * The limit on the memory of forwarded parts that are queued or being stored on this worker. Admission control on an
+ * entry worker limits only that worker's requests, and the requests of all workers may be waiting for one slow owner.
  */
 export const heldBytesMax: number = 64 << 20;
-/** Labels are most of an uncompressed part, and are not held while it is stored. */
+/**
+ * A compressed part counts against `heldBytesMax` with at least this share of its uncompressed size. Most of that size
+ * is labels, which are not kept in memory while the samples are stored.
+ */
 const heldShare = 1 / 8;
 
 type Origin = Omit<ClientOrigin, 'kind'>;
@@ -57,7 +63,10 @@ export class PartWriter {
     this.#order = new PartOrder(deps.clock);
   }
 
-  /** Serves a `part` request. Rejects with CodedError if its sender should plan the part again. */
+  /**
+   * Handles a `part` request from another worker. Rejects with CodedError if the entry worker should route the part
+   * again.
+   */
   async serve(request: ChannelRequest, signal: AbortSignal): Promise<Uint8Array> {
     const { payload, lastDeletion = 0, hasQuorum = false } = request;
     const origin = { forwarded: { lastDeletion, hasQuorum, signal } };
@@ -65,7 +74,10 @@ export class PartWriter {
     return encodeResponse({ ...response, key: this.decoders.offeredKey });
   }
 
-  /** For the part of a request that has entered here. The bytes are uncompressed, and no longer needed once this returns. */
+  /**
+   * Stores a part of a request that this worker received itself. `bytes` must be uncompressed. The caller may reuse the
+   * buffer as soon as this call returns its promise.
+   */
   async write(sender: Sender, bytes: Uint8Array): Promise<WriteTally> {
     const { view } = this.#deps;
     const { table } = view;
@@ -76,17 +88,21 @@ export class PartWriter {
     return this.#storeInTurn(
       sender,
       () => this.decoders.decode(sender, kept),
-      // Under a newer table, later requests may send these series to other workers.
+      // If the shard table changes, later requests may send these series to another worker, which could store them
+      // first.
       { mayBeOvertaken: () => view.table !== table },
       turn,
     ) as Promise<WriteTally>;
   }
 
-  /** For a part that its worker may not have stored. The router follows each of its shards until `untilMs`. */
+  /**
+   * Stores a part whose forwarding failed, and which its owner may or may not have stored. The router retries each
+   * shard at its current owner until `untilMs`.
+   */
   async repeat(sender: Sender, read: () => Uint8Array, untilMs: number): Promise<WriteTally> {
     const origin = { untilMs, mayBeOvertaken: () => true };
     const tally = await this.#store(sender, this.decoders.decodeUncached(sender, read()), origin);
-    // Exemplars that the first attempt has stored would now look out of order.
+    // Exemplars that the first attempt stored are refused as out of order in this one, so count those as written.
     return {
       ...tally,
       exemplarsWritten: tally.exemplarsWritten + tally.exemplarsOutOfOrder,
@@ -106,7 +122,7 @@ export class PartWriter {
     const read = (): Uint8Array => (isCompressed ? uncompressWrite(body, partBytesMax) : body);
     this.#heldBytes += size;
     try {
-      // Asking before the wait lets the labels of several parts travel at the same time.
+      // Report missing labels before waiting in the queue. The entry worker can then resend several parts in parallel.
       const missing = turn.ready && !isCompressed ? this.decoders.missingIn(sender, body) : [];
       if (missing.length > 0) {
         turn.hold();
@@ -153,14 +169,15 @@ export class PartWriter {
       onStarted: () => turn.end(),
       mayBeOvertaken: () => turn.isOvertaken || origin.mayBeOvertaken?.() === true,
     });
-    // Only a long batch has not started by now.
+    // A short batch has already ended its turn. A long one is stored in pieces, so limit how long it blocks the queue.
     turn.hold();
     return tally.finally(() => turn.end());
   }
 
   async #store({ rules }: Sender, { decoded, settle }: Decoding, origin: Origin): Promise<WriteTally> {
     const owned = withOwnedMetadata(decoded.batch, rules.metadataOwner);
-    // Without its cache, the decoder of remote write 2.0 passes all metadata on too.
+    // Every OTLP request repeats its metadata. The remote write 2.0 decoder normally drops unchanged metadata, but
+    // `repeat`, which sets `untilMs`, decodes without the cache that this needs.
     const repeatsMetadata = isOtlp(rules) || origin.untilMs !== undefined;
     const batch = repeatsMetadata ? this.#metadata.withoutStored(owned) : owned;
     const kind = rules.replicaLabel === undefined ? 'client' : 'redundantClient';

@@ -1,6 +1,7 @@
 /**
- * The OTLP metadata that a worker has stored in the last minute. Every request repeats it, and it belongs to the shards of its
- * metric names, so each part of each request would otherwise cause a message to every worker.
+ * Remembers for up to a minute which metric metadata this worker has stored, so that it is not stored again. Every OTLP
+ * request repeats its metadata. Metadata is sharded by metric name, so each part would otherwise cause a message to
+ * every worker.
  */
 import type { Clock } from '../../../lib/base/index.ts';
 import type { BatchMetadata, WriteBatch } from '../../../lib/model/index.ts';

@@ -1,6 +1,12 @@
 /**
- * Where remote write and OTLP requests enter the cluster. The worker cuts a request into one part for each worker that owns
- * some of its series, forwards the parts undecoded, and sums their tallies. It keeps nothing for each series.
+ * Receives remote write and OTLP requests, and distributes their series in the cluster. The files of this folder use
+ * these terms:
+ *
+ * - The entry worker is the worker that received the HTTP request. It keeps no state for each series.
+ * - A part is the piece of a request whose series belong to one worker, the part's owner. The entry worker cuts the
+ *   request into parts and forwards them without decoding them.
+ * - A sender stands for all clients whose requests have the same settings, such as protocol, tenant and relabeling.
+ * - A tally counts the samples of a part that were stored or refused. The sum of the tallies gives the HTTP response.
  */
 import {
   cutWrite,
@@ -35,7 +41,7 @@ export interface RemoteWritesDeps extends PartSenderDeps {
 
 interface Received {
   readonly rules: SenderRules;
-  /** The request as protobuf, which the next request may overwrite. Throws RemoteRequestError. */
+  /** Returns the uncompressed protobuf, in a buffer that the next request may overwrite. Throws RemoteRequestError. */
   readonly read: () => Uint8Array;
   readonly cut: Cut;
 }
@@ -44,7 +50,7 @@ export class RemoteWrites {
   readonly #deps: RemoteWritesDeps;
   readonly #sender: PartSender;
   #ownsAll = false;
-  /** Resolves when the last OTLP request has been read. */
+  /** Resolves when the bodies of all OTLP requests received so far have been read. */
   #lastOtlp: Promise<unknown> = Promise.resolve();
 
   constructor(deps: RemoteWritesDeps) {
@@ -54,7 +60,7 @@ export class RemoteWrites {
     deps.view.onUpdate(() => this.#followView());
   }
 
-  /** Never rejects because of the request's content. */
+  /** An invalid request resolves to a response with status 400. It does not reject the promise. */
   async write({ body, ...rules }: RemoteWriteRequest): Promise<RemoteWriteOutcome> {
     const { metrics, log } = this.#deps;
     const cut = rules.protocol === 1 ? cutWrite : cutWrite2;
@@ -68,14 +74,15 @@ export class RemoteWrites {
   }
 
   /**
-   * Data that cannot be translated is logged and reported to the sender, and the rest is stored. Senders would otherwise
-   * retry for ever.
+   * Data points that cannot be translated to Prometheus samples are logged and reported to the client, and the rest is
+   * stored. If they failed the request, the client would retry it for ever.
    */
   async writeOtlp({ body, ...rules }: OtlpRequest): Promise<RemoteWriteOutcome> {
     const { partWriter, log } = this.#deps;
     const { readOtlpBody, cutOtlp } = await partWriter.decoders.loadOtlp();
     const reading = readOtlpBody(body);
-    // A small request is uncompressed sooner, and must not overtake a large one.
+    // Decompression is asynchronous, so a small request could overtake an earlier large one. Its samples must not be
+    // stored first.
     const inTurn = Promise.allSettled([reading, this.#lastOtlp]).then(() => undefined);
     this.#lastOtlp = inTurn;
     await inTurn;
@@ -111,7 +118,8 @@ export class RemoteWrites {
     );
     const parts = placement.cut(read(), cut);
     let copies: Parts | undefined;
-    // Few parts are needed twice, and cutting the request again for those costs less than keeping them all.
+    // A part is needed again only if it has to be resent. That is rare, so cutting the request a second time is cheaper
+    // than copying every part in advance.
     const cutAgain = (part: number): Uint8Array => {
       copies ??= new Map(
         Array.from(placement.cut(read(), cut), ([at, bytes]) => [at, new Uint8Array(bytes)]),
@@ -142,7 +150,8 @@ export class RemoteWrites {
         return tallyOfError(error, log);
       metrics.failedForwards.inc({ reason: error.code });
       log.debug({ owner, err: errorText(error) }, 'Failed to forward a part of a write; routing it again');
-      // The part's shards may have several owners by now, and rules must learn which series could not be stored.
+      // Decode the part here and let the router store it. Its shards may have moved to several owners by now. The
+      // router also records the series that it cannot store, which rules check before they resolve an alert.
       return partWriter
         .repeat(part.sender, part.cutAgain, untilMs)
         .catch((cause: unknown) => tallyOfError(cause, log));

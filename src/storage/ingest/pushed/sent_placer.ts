@@ -1,9 +1,15 @@
-/** Finds the shards of one request's series from the bytes of their labels. It builds the key of `placementKey` without strings. */
+/**
+ * Computes the shard of each series in a request from its labels as the client sent them. It hashes the same key as
+ * `placementKey`, but builds that key from the request's bytes, so that it allocates no strings.
+ */
 import type { ShardTable } from '../../../cluster/index.ts';
 import { type SentLabel, type SentLabels, SentText, type WriteRules } from '../../../formats/remote/index.ts';
 import { hashMod, metadataLabels, xxHash64View } from '../../../lib/model/index.ts';
 
-/** Placing is synchronous, so all requests of a thread share it. A series with a longer key goes to a wrong worker, which passes it on. */
+/**
+ * The size of the buffer for the key. All requests of a thread share the buffer, because placing is synchronous. A
+ * series with a longer key may be sent to the wrong worker, which forwards it.
+ */
 const keyBytesMax = 64 << 10;
 const key = new DataView(new ArrayBuffer(keyBytesMax));
 const separator = 0xff;
@@ -11,27 +17,30 @@ const metadataNames = Array.from(metadataLabels, SentText.of);
 
 interface SpreadLabel {
   readonly name: SentText;
-  /** Set if the sender's rules replace the value that was sent. */
+  /** The value to use in place of the one that was sent: the tenant for the tenant label, and '' for the replica label. */
   readonly value: SentText | undefined;
 }
 
 export class SentPlacer {
   readonly #shards: number;
   readonly #spreadJobs: readonly SentText[];
-  /** For each spread job, the further labels that place its series, in order. */
+  /**
+   * A spread job is one whose targets are each divided among several shards. For each such job, these are the labels
+   * that choose the shard in addition to `job` and `instance`.
+   */
   readonly #spreadBy: readonly (readonly SpreadLabel[])[];
   readonly #tenant: SentLabel | undefined;
-  /** The labels that are not stored as they were sent. */
+  /** The names of the tenant label and the replica label, whose values are not stored as they were sent. */
   readonly #replaced: readonly SentText[];
-  /** The labels of the current key. */
+  /** The labels of the current key, sorted by name. The array is reused for every series. */
   readonly #sorted: SentLabel[] = [];
   readonly #value = new SentText(key);
-  // Adjacent series usually come from one target.
+  // Adjacent series usually come from the same target, so the last target and its shard are cached.
   readonly #lastJob = new SentText(key);
   readonly #lastInstance = new SentText(key);
   #lastShard = 0;
   #lastSpreadBy: readonly SpreadLabel[] | undefined;
-  /** The key begins with so many bytes of that target. */
+  /** How many bytes at the start of the key buffer hold the last target's job and instance. */
   #targetLength = 0;
 
   constructor({ shards, placement }: ShardTable, { tenant, replicaLabel }: WriteRules) {
@@ -47,12 +56,15 @@ export class SentPlacer {
     this.#replaced = [tenant?.label, replicaLabel].filter((name) => name !== undefined).map(SentText.of);
   }
 
-  /** Call it before each cut, because another request has used the key and the memory of this one. */
+  /**
+   * Clears the cached target. Call it before each cut, because another request may have overwritten both the key buffer
+   * and the bytes that the cached target points to.
+   */
   forgetTarget(): void {
     this.#lastInstance.set(0, 0);
   }
 
-  /** Undefined if other labels place the target's series too. */
+  /** Returns the shard of all series of this target. Undefined if it has no `instance`, or if its job is spread. */
   ofTarget(job: SentText, instance: SentText): number | undefined {
     if (instance.length === 0) return undefined;
     if (!instance.equals(this.#lastInstance) || !job.equals(this.#lastJob)) {
@@ -66,7 +78,7 @@ export class SentPlacer {
     return this.#lastSpreadBy === undefined ? this.#lastShard : undefined;
   }
 
-  /** For a series that `ofTarget` has just not placed. */
+  /** Returns the shard of one series. Call it directly after `ofTarget` has returned undefined for that series. */
   ofSeries(labels: SentLabels): number {
     if (labels.instance.length === 0) return this.#ofAllLabels(labels);
     const spreadBy = this.#lastSpreadBy as readonly SpreadLabel[];
@@ -95,7 +107,7 @@ export class SentPlacer {
     return this.#shardOfKey(length);
   }
 
-  /** Prometheus sends labels in order, but vmagent does not. */
+  /** One step of an insertion sort. Prometheus sends labels sorted by name, but vmagent does not. */
   #insert(label: SentLabel, count: number): void {
     const sorted = this.#sorted;
     let at = count;

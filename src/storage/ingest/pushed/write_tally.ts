@@ -1,4 +1,7 @@
-/** What became of a part of a request, in a form that can be summed, and the response that follows from the sum. */
+/**
+ * A tally counts the samples of one part that were stored or refused. The sum of a request's tallies gives its HTTP
+ * response.
+ */
 
 import {
   type DecodedRemoteWrite,
@@ -13,23 +16,24 @@ import type { IngestOutcome } from '../ingest_outcome.ts';
 
 type DroppedPoints = RemoteWriteOutcome['dropped'];
 
-/** Travels between workers as JSON. */
+/** The owner of a part sends this to the entry worker as JSON. */
 export interface WriteTally {
   readonly samplesWritten: number;
   readonly histogramsWritten: number;
   readonly exemplarsWritten: number;
   readonly exemplarsOutOfOrder: number;
-  /** Samples and histograms that were refused for good. */
+  /** Samples and histograms that were refused permanently, so that a retry would not help. */
   readonly refused: number;
-  /** Of these, the ones that the decoder refused. */
+  /** How many of `refused` the decoder refused, for example because of invalid labels. */
   readonly rejected: number;
-  // The first error of each kind, in the order in which they are worth reporting. That of a limit names its remedy.
+  // The first error of each kind. The response reports the first of these fields that is set. A limit's error goes
+  // before other storage errors, because its text says how to fix the problem.
   readonly unavailableError?: string | undefined;
   readonly decodeError?: string | undefined;
   readonly limitError?: string | undefined;
   readonly storeError?: string | undefined;
   readonly relabeled?: Relabeled | undefined;
-  /** The owner has refused the part for its memory. Not summed. */
+  /** The owner refused the part because too many bytes already wait to be stored there. `sumOf` drops this field. */
   readonly isOwnerFull?: true;
   // OTLP data points that are dropped without failing the request.
   readonly untranslated?: DroppedPoints;
@@ -46,7 +50,10 @@ export const emptyTally: WriteTally = {
   rejected: 0,
 };
 
-/** A sender drops what gets a 400, so only a fault of its request may cause one. */
+/**
+ * Clients drop a request that gets status 400, so only an invalid request gets it. Any other error gives 503, which
+ * they retry.
+ */
 export function tallyOfError(error: unknown, log: Logger): WriteTally {
   if (error instanceof RemoteRequestError) return { ...emptyTally, decodeError: errorText(error) };
   log.error({ err: error }, 'Failed to process a write; its sender is told to retry');
@@ -108,7 +115,10 @@ function sumOfRelabeled(a: Relabeled | undefined, b: Relabeled | undefined): Rel
   return { ...b, ...a, dropped, collidingSamples: a.collidingSamples + b.collidingSamples };
 }
 
-/** The sender retries samples that were unavailable, and drops those that were refused. Only remote write 2.0 reports exemplars. */
+/**
+ * Returns status 503 if any samples should be retried, otherwise 400 if some were refused, and otherwise 204.
+ * Out-of-order exemplars cause a 400 only with `reportsExemplars`, which is set for remote write 2.0.
+ */
 export function responseOf(tally: WriteTally, reportsExemplars: boolean): RemoteWriteOutcome {
   const { samplesWritten, histogramsWritten, exemplarsWritten, relabeled, untranslated } = tally;
   const written = { samplesWritten, histogramsWritten };
@@ -142,7 +152,10 @@ function messageOf(tally: WriteTally, reportsExemplars: boolean): string | undef
     : message;
 }
 
-/** The number of the batch's samples that are stored, excluding synthetic ones. */
+/**
+ * Counts the batch's samples that are stored, duplicates included. It leaves out those at the positions
+ * `zeroSamplesAt`, such as the zeros that the decoder generated.
+ */
 function writtenOf(
   { refs, histograms }: WriteBatch,
   { verdicts, firstError }: IngestOutcome,
