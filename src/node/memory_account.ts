@@ -35,7 +35,10 @@ const reuseMsOf = (roomBytes: number, { min, max }: { min: number; max: number }
 const keptForOthersBytesMax = 256 * 2 ** 20;
 /** After a forced collection of 50 ms, the next one waits 20 times as long, so that they take 5% of the thread's time. */
 const collectionSpacing = 20;
-/** Garbage of this share of a margin is collected without that wait, because it would soon fill the margins. */
+/**
+ * If the thread has grown by half a margin since the last collection, the next one does not wait. See memory_room.ts
+ * for margins.
+ */
 const garbageShare = 1 / 2;
 /**
  * A larger heap is collected in the background, because a full stop would block the thread for too long. The thread keeps
@@ -47,9 +50,15 @@ const watch = { intervalMs: 50, lengthMs: 1_000 } as const;
 const backgroundSpacingMs = 2_000;
 /** A collection in the background has usually ended after this long. */
 const backgroundCollectionMs = 1_500;
-/** Freed buffers of less than this share of a margin are not worth a trim. */
+/**
+ * A trim returns freed memory to the system. It is skipped while the freed buffers take less than this share of a
+ * margin.
+ */
 const trimmedShare = 1 / 8;
-/** New series may use up to this many margins that queries still hold. With more, the node could reach its limit before the queries end. */
+/**
+ * `usedBytes` counts up to this many margins of the queries' memory as free, so that queries do not cause new series to
+ * be refused. If it counted more, the node could reach its limit before the queries have stopped.
+ */
 const lentMarginsMax = 2;
 
 interface ProcessMemory {
@@ -240,7 +249,8 @@ export class MemoryAccount implements MemoryUse {
    */
   refusal(bytes: number, user: MemoryUser): MemoryRefusal | undefined {
     if (user === 'query' && this.ledger.isRuleWaiting) return 'full';
-    // A storm's alerts stay for many minutes. They stop where fast-growing series do, so that other rules can still run.
+    // New alerts stay in memory for many minutes. So they are refused at 88% of the limit, like the series of a
+    // fast-growing source, which leaves memory for evaluating the other rules.
     const work = user === 'rule' ? 'essential' : 'growth';
     const decide = () => (user === 'query' ? this.#refusalOfQuery() : this.#refusalOfRule(bytes, work));
     let refusal = decide();
@@ -252,7 +262,10 @@ export class MemoryAccount implements MemoryUse {
     return refusal;
   }
 
-  /** A query is refused when it next asks for memory. Behind rules and ingestion, it could wait a long time for that turn. */
+  /**
+   * A query is stopped only when it next asks for memory. Rules and ingestion normally run first, so give queries
+   * priority until they get there.
+   */
   #hurryQueries(): void {
     if (this.ledger.holdsMemory && this.mustQueriesGiveWay) hurryLongWork(this.#clock);
   }
@@ -265,12 +278,16 @@ export class MemoryAccount implements MemoryUse {
   #refusalOfRule(bytes: number, work: MemoryClass): MemoryRefusal | undefined {
     const { queryBytes } = this.#read();
     const roomBytes = this.#room(work) - (this.ledger.pendingBytes - bytes);
-    // Estimates leave out garbage, and little is left behind a rule, so one allocation gets at most half of the room.
+    // One allocation may take at most half of the room. Its estimate leaves out garbage, and rules may fill the node up
+    // to the last margin, so there is little reserve for an error.
     if (2 * bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
     return queryBytes > 0 && 2 * bytes < roomBytes + queryBytes ? 'queries' : 'full';
   }
 
-  /** By the latest reading, in which the memory of queries counts as used. */
+  /**
+   * The bytes that this class of work may still take, by the latest reading. Unlike in `usedBytes`, all memory of
+   * queries counts as used.
+   */
   #room(work: MemoryClass): number {
     return roomFor(work, { limitBytes: this.limitBytes, usedBytes: this.#reading.usedBytes });
   }
@@ -292,7 +309,10 @@ export class MemoryAccount implements MemoryUse {
     return this.#reading;
   }
 
-  /** Freed buffers stay resident. If a query needs their memory, they are trimmed, or else count as room because it can reuse them. */
+  /**
+   * The bytes that queries may still take. Freed buffers stay resident, and so look used. If a query needs their
+   * memory, it is returned to the system. Otherwise it is added to the result, because the query can reuse it.
+   */
   #roomForQueries(): number {
     const { usedBytes } = this.#read();
     const bufferBytes = this.#process.bufferBytes();
@@ -338,7 +358,10 @@ export class MemoryAccount implements MemoryUse {
     this.#trimLater();
   }
 
-  /** Call after a collection. Queries stop at 84%, so their garbage cannot be the reason if the node is still above 88%. */
+  /**
+   * Returns freed memory to the system after a collection. If the node is still over 88% full, the ledger stops
+   * counting garbage of queries: they are refused at 84%, so their garbage cannot be the cause.
+   */
   #trim(): void {
     if (this.#process.trim?.() !== true) return;
     this.#read();

@@ -13,8 +13,8 @@ import type { RuleConfig, RuleGroupConfig } from './config.ts';
 import type { PartialDataPolicy, QueryResponse } from './types.ts';
 
 /**
- * This is the default lookback, so Prometheus also reacts five minutes late to a series that stops. After this time a wrong
- * page is the smaller risk than a rule that cannot page at all.
+ * The longest hold. It equals the default lookback, so Prometheus also reacts five minutes late to a series that stops.
+ * After this time, a false page is a smaller risk than a rule that cannot page at all.
  */
 export const holdMaxMs: number = 5 * 60_000;
 
@@ -26,7 +26,10 @@ export interface HoldContext {
   /** In a retry, the time of the evaluation that is repeated. `for` and `keep_firing_for` count from it. Default: `timeMs`. */
   readonly slotMs?: number | undefined;
   readonly partialData: PartialDataPolicy;
-  /** The group's interval. Undefined if its holds have no time limit, as with `partial_data: hold`. */
+  /**
+   * The group's interval, or undefined if its holds have no time limit. That is the case only if the rule file sets
+   * `partial_data: hold` explicitly. A group without the setting also holds, but for at most five minutes.
+   */
   readonly limitedIntervalMs?: number | undefined;
   /** Returns those of the alerts that may depend on refused samples or skipped scrapes. */
   readonly lackingInputs?: (alerts: readonly Alert[]) => Promise<readonly Alert[]>;
@@ -60,13 +63,16 @@ export function isOverdue({ state, heldSinceMs }: Alert, context: HoldContext): 
 }
 
 export class Hold {
-  /** The first of the evaluations in a row whose results were incomplete. */
+  /** The time of the first evaluation in the current run of incomplete results. Undefined after a complete result. */
   incompleteSinceMs: number | undefined;
   /** What missing data did to the last evaluation. */
   effect: HoldEffect | undefined;
-  /** The first evaluation that was held since the rule last advanced its alerts. */
+  /** The time of the first held evaluation since the rule last updated the states of its alerts. */
   #keptSinceMs: number | undefined;
-  /** Whether a full disk was among the causes since then. That time does not count against the five minutes. */
+  /**
+   * Whether a full disk has held the rule since `#keptSinceMs`. If so, the hold does not count against an alert's five
+   * minutes.
+   */
   #isUnlimited = false;
 
   /** While the rule keeps its state because of an incomplete result: when its five minutes end. */
@@ -78,7 +84,8 @@ export class Hold {
   /** Continues the hold that the rule had on another node, if any. */
   resume(sinceMs: number | undefined, nowMs: number): void {
     this.incompleteSinceMs = sinceMs;
-    // If the hold is older, the other node has ended it, and has already subtracted its time from `for`.
+    // If the hold began over five minutes ago, the other node has ended it, and has already delayed the pending alerts
+    // for it.
     this.#keptSinceMs = sinceMs !== undefined && nowMs - sinceMs <= holdMaxMs ? sinceMs : undefined;
   }
 
@@ -88,13 +95,20 @@ export class Hold {
     if (this.#keptSinceMs !== undefined) this.#keptSinceMs += stepMs;
   }
 
-  /** Notes that the rule keeps its state because of a full disk. That pages by itself, so this hold has no time limit. */
+  /**
+   * Notes that the rule keeps its state because of a full disk. A full disk has its own alert, so this hold has no time
+   * limit.
+   */
   keepWithoutLimit(slotMs: number): void {
     this.#keptSinceMs ??= slotMs;
     this.#isUnlimited = true;
   }
 
-  /** Decides whether the rule keeps its state. `sinceMs` is the start of the incomplete results that led up to this one. */
+  /**
+   * Decides whether the rule keeps its state instead of using this result. The returned `sinceMs` is the time of the
+   * first incomplete result in the run that led up to this evaluation, or the time of this evaluation if there was
+   * none.
+   */
   admit({ incomplete, warnings }: QueryResponse, context: HoldContext): { isKept: boolean; sinceMs: number } {
     const slotMs = slotOf(context);
     // With an interval of an hour, for example, incomplete results at two evaluations in a row are likely to come from separate outages.
@@ -109,8 +123,9 @@ export class Hold {
   }
 
   /**
-   * Call when the rule is about to advance its `alerts`, with those that the query has `found`. If the rule has kept its state
-   * until now, each alert that waits to fire or to resolve notes when it could have done so at the earliest.
+   * Ends the hold, if there is one. Call it before the rule updates its `alerts` with those that the query has `found`.
+   * Each alert that waits to fire or to resolve gets a `heldSinceMs`: the earliest time at which it could have done so
+   * without the hold.
    */
   release(
     alerts: Iterable<Alert>,
@@ -127,7 +142,8 @@ export class Hold {
       else if (alert.state === 'firing' && intervalMs !== undefined && !found.has(alert.labels.key()))
         alert.heldSinceMs ??= (alert.keepFiringSinceMs ?? keptSinceMs) + keepFiringForMs;
     }
-    // The condition of a new alert may have begun when the hold did. The rule ignores this for the alerts that it already has.
+    // A new alert's condition may have been true since the hold began, so it could have fired one `for` after that. The
+    // rule uses this value only for alerts that are new, and ignores it for those that it already has.
     if (intervalMs !== undefined) for (const alert of found.values()) alert.heldSinceMs = keptSinceMs + forMs;
   }
 
@@ -152,9 +168,9 @@ export class Hold {
 }
 
 /**
- * Takes the time of a hold out of a pending alert's `for`, because nobody saw whether the condition was true meanwhile.
- * Otherwise two brief failures, one before the hold and one after it, would fire the alert. `intervalMs` is undefined for a
- * hold without a time limit.
+ * Moves a pending alert's start forward, so that the time of a hold does not count towards its `for`. Nobody saw
+ * whether the condition was true during the hold. Otherwise a condition that was briefly true before the hold and again
+ * after it would fire the alert. `intervalMs` is undefined for a hold without a time limit.
  */
 function discount(
   alert: Alert,
@@ -167,7 +183,8 @@ function discount(
     return;
   }
   alert.heldSinceMs ??= alert.activeAtMs + forMs;
-  // An alert fires only at an evaluation, so a delay of 5 minutes would become 8 with an interval of 4.
+  // Round the longest delay down to whole intervals, because an alert fires only at an evaluation. With an interval of
+  // 4 minutes, a delay of 5 minutes would otherwise become 8.
   const latestMs = alert.heldSinceMs - forMs + Math.floor(holdMaxMs / intervalMs) * intervalMs;
   alert.activeAtMs = Math.min(slotMs, alert.activeAtMs + keptMs, Math.max(alert.activeAtMs, latestMs));
 }

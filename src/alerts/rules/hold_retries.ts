@@ -8,9 +8,15 @@ import type { GroupSetup, RuleGroupDeps } from './group_deps.ts';
 import { holdMaxMs, limitedIntervalOf, unretriedIntervalMsMax } from './hold.ts';
 import type { Rule } from './rule.ts';
 
-/** A node that crashes again and again may be readable for only a few seconds at a time. */
+/**
+ * The shortest pause between retries. It is short because a node in a crash loop may answer queries for only a few
+ * seconds at a time.
+ */
 const pauseMsMin = 5_000;
-/** The pause is at least this many times as long as the last attempt, because slow groups tend to have expensive queries. */
+/**
+ * The pause is also at least 10 times as long as the last attempt took, because groups with long intervals often have
+ * expensive queries.
+ */
 const pauseFactor = 10;
 
 /** The times at which the rule's hold, or the delay of one of its alerts, reaches five minutes. */

@@ -1,6 +1,9 @@
 /**
- * The series whose samples this worker recently failed to store, because of a limit or an unavailable shard.
+ * Remembers the series whose samples this worker recently failed to store, because of a limit or an unavailable shard.
  * Rules check them before they resolve an alert.
+ *
+ * An exact entry has all labels of one series. If there are too many series for that, a partial entry stands for all
+ * series that share some labels, for example the metric name and the job.
  */
 import type { Clock } from '../../lib/base/index.ts';
 import {
@@ -15,19 +18,31 @@ import type { Policy } from '../policy/index.ts';
 import { SampleVerdict } from '../tsdb/index.ts';
 import { noVerdict } from './batch_split.ts';
 
-/** This is the default lookback. An older sample would not be in a query's result even if it had been stored. */
+/**
+ * How long an exact entry is kept. This is the default lookback: a query would not return an older sample even if it
+ * had been stored.
+ */
 const keptMs = 5 * 60_000;
-/** Rules cannot check whether the series of a partial entry were stored by a retry. It therefore expires sooner, unless the refusals continue. */
+/**
+ * A partial entry expires this long after its last refusal. That is sooner than an exact entry, because rules cannot
+ * check whether a retry has stored its series.
+ */
 const partialKeptMs = 2 * 60_000;
-/** These bound the memory, and the CPU that an explosion of series can take. Further series get a partial entry. */
+/**
+ * `seriesMax` limits the memory of exact entries, and `samplesMax` the CPU time for creating them. Series beyond either
+ * limit get a partial entry.
+ */
 const seriesMax = 5_000;
 const samplesMax = { perBatch: 1_000, perSecond: 2_000 };
-/** When the partial entries are full, each less exact choice of labels may add this many more. */
+/**
+ * Once there are `seriesMax` partial entries, new ones keep fewer labels, so that each covers more series. Each further
+ * list of `partialNames` may add this many entries.
+ */
 const coarserEntriesMax = 1_000;
 
 export interface RefusedSeries {
   readonly labels: Labels['flat'];
-  /** The timestamp of its last refused sample. */
+  /** The timestamp of the last refused sample. For a partial entry, the time of the last refusal. */
   readonly timeMs: number;
   /** The entry has only some labels, such as the metric name, the job and the tenant. It stands for every series that has them. */
   readonly isPartial?: true;
@@ -38,9 +53,12 @@ export interface RefusedSeries {
 type Owners = Pick<Policy, 'tenants' | 'seriesLimits'>;
 
 /**
- * The choices of label names that a partial entry keeps, from the most exact to the least. The labels by which series limits
- * tell teams apart are kept longer than the metric name and the job. The tenant label is kept longest, so that one tenant's
- * refusals do not delay the alerts of another.
+ * The lists of label names that a partial entry can keep. The first list for which there is room is used:
+ *
+ * 1. The metric name, `job`, the tenant label, and the labels by which series limits tell teams apart.
+ * 2. The tenant label and the labels of the series limits.
+ * 3. Only the tenant label, so that one tenant's refusals still do not delay the alerts of another.
+ * 4. No labels. This entry matches every series.
  */
 function partialNames({ tenants, seriesLimits = [] }: Owners): string[][] {
   const ofTenant = tenants === undefined ? [] : [tenants.label];
@@ -71,9 +89,12 @@ function partialEntry(key: string, timeMs: number): RefusedSeries {
 export class RecentRefusals {
   readonly #clock: Clock;
   readonly #owners: () => Owners;
-  /** By the labels as JSON, oldest refusal first. */
+  /**
+   * The exact entries, oldest refusal first. Maps a series' labels, as JSON, to the timestamp of its last refused
+   * sample.
+   */
   readonly #times = new Map<string, number>();
-  /** When a series without an entry of its own was last refused. The key is the JSON of some pairs of label name and value. */
+  /** The partial entries. Maps the kept pairs of label name and value, as JSON, to the time of the last refusal. */
   readonly #partial = new Map<string, number>();
   #second = 0;
   #samplesLeft = samplesMax.perSecond;

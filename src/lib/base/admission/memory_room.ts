@@ -2,22 +2,26 @@
 
 export interface MemoryUse {
   readonly limitBytes: number;
-  /** Leaves out the memory that queries hold, because they give it back when other work needs it. */
+  /**
+   * The memory in use. Up to two margins of what queries hold are left out, because queries are stopped when other work
+   * needs it.
+   */
   readonly usedBytes: number;
   /** If the node is nearly full, empties this thread's caches and collects its garbage. */
   reclaim?(): void;
 }
 
 /**
- * How many margins each class of work must leave free. A margin is 4% of the limit, so large queries stop at 84% and rules at 96%.
- * Samples of stored series and small queries are never refused.
+ * How many margins of the memory limit each class of work must leave free. A margin is 4% of the limit, and at most 1
+ * GiB. With a limit of 10 GiB, for example, large queries are refused at 84% and rules at 96%. Samples of stored series
+ * and small queries are never refused.
  */
 const margins = {
-  /** Rules, the targets of stored series, and a replica that catches up. */
+  /** Rule evaluations, scrapes of targets whose series are already stored, and a replica that catches up. */
   essential: 1,
-  /** New series and targets of sources that grow slowly, and caches of series. */
+  /** New series and targets from sources whose number of series grows slowly. Also the caches of series. */
   series: 2,
-  /** New series and targets of any source. */
+  /** New series and targets from any source, including one that grows fast. */
   growth: 3,
   queries: 4,
   /** Work that can wait, such as a new replica. */
@@ -26,7 +30,10 @@ const margins = {
 
 export type MemoryClass = keyof typeof margins;
 
-/** A margin absorbs garbage and requests in flight. Even eight workers rarely have more than 1 GiB of those. */
+/**
+ * A margin leaves room for garbage and for requests in flight. Even with eight workers, those rarely take more than 1
+ * GiB.
+ */
 export const marginBytes = (limitBytes: number): number => Math.min(limitBytes / 25, 2 ** 30);
 
 /** The bytes that work of this class may still take. Negative if the node is already fuller than the class allows. */
