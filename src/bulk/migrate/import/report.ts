@@ -58,7 +58,8 @@ export function warningsOf(
   if (findings.unnormalized !== undefined) {
     warnings.push(
       `Some le or quantile values are spelled as in Prometheus 2, for example in ${findings.unnormalized}. Torchring and Prometheus 3 ` +
-        'scrape "1" as "1.0", so new samples go to another series. To join the two, import with --normalize-le-quantile.',
+        'scrape "1" as "1.0", so new samples go to another series. To join the two, import with --normalize-le-quantile. ' +
+        'Do not use that flag if vmagent or another sender keeps writing these series with the old spelling.',
     );
   }
   return warnings;

@@ -11,6 +11,7 @@ import { Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
 import { addRaw, assertSameSamples, filtered, type RawSamples } from '../../testing/raw_samples.ts';
 import { noProgress, temporaryDirectory, testScope } from '../../testing/sources.ts';
 import { type Read, type StandInOptions, startStandIn } from '../../testing/stand_in.ts';
+import { warningsOf } from '../report.ts';
 import { dayMs, groupCount } from '../source.ts';
 import { openServer, type ProtocolName } from './server_source.ts';
 import { readServerSettings } from './settings.ts';
@@ -231,6 +232,17 @@ test('a limit on the search for vmrange histograms causes only a warning', async
   const scope = testScope({}, { nowMs });
   assertSameSamples(await read(context, 'victoriametrics', { onLabels, scope }), expected);
   assert.match([...scope.findings.warnings].join(), /Failed to list the histograms.*exceeds 10/);
+});
+
+test('the advice to normalize le excepts series that a sender keeps writing', async (context) => {
+  const labels = Labels.fromRecord({ __name__: 'a_bucket', job: 'j', le: '1' });
+  const scope = testScope({}, { nowMs });
+  await read(context, 'victoriametrics', { series: [{ ...seriesAged('a', 1, 0), labels }], scope });
+  const source = { description: '', bytes: 0, parts: [], close() {} };
+  assert.match(
+    warningsOf(source, scope, scope.cluster).join(),
+    /--normalize-le-quantile\. Do not .* vmagent/,
+  );
 });
 
 test('a refusal stops the import at once', async (context) => {
