@@ -239,10 +239,8 @@ test('the advice to normalize le excepts series that a sender keeps writing', as
   const scope = testScope({}, { nowMs });
   await read(context, 'victoriametrics', { series: [{ ...seriesAged('a', 1, 0), labels }], scope });
   const source = { description: '', bytes: 0, parts: [], close() {} };
-  assert.match(
-    warningsOf(source, scope, scope.cluster).join(),
-    /--normalize-le-quantile\. Do not .* vmagent/,
-  );
+  const info = { ...scope.cluster, clusterId: '', shards: 3, bytesShare: 1 };
+  assert.match(warningsOf(source, scope, info).join(), /--normalize-le-quantile\. Do not .* vmagent/);
 });
 
 test('a refusal stops the import at once', async (context) => {
