@@ -6,6 +6,7 @@ import {
   createRuleMetrics,
   familyOf,
   type GroupListing,
+  isRenewing,
   RuleGroup,
   type RuleGroupConfig,
   type RuleGroupDeps,
@@ -197,6 +198,8 @@ export class RuleGroups {
     // A predecessor of the same name may still be stopping.
     const actor = this.#deps.system.spawn(props, `rule-group-${++this.#started}-${group.config.name}`);
     actor.onStopped(() => replaceLeases(slot, []));
+    // A dead Prometheus' alerts may expire in Alertmanager before the group's first evaluation.
+    if (isRenewing(slot.options.takenOver, this.#deps.clock.nowMs())) actor.tell({ type: 'resend' });
     this.#running.set(nameOf(group), { slot, actor });
   }
 

@@ -56,6 +56,13 @@ export class AlertRecovery {
     this.#events.onLoading();
     await this.#deps.shared.takeOver();
     this.#unresumed = new Set(this.#rules);
+    const [{ options, schedule }, nowMs] = [this.#group, this.#deps.clock.nowMs()];
+    for (const rule of this.#rules) {
+      if (!hasCopiedAlerts(rule, options.takenOver, nowMs, schedule.intervalMs)) continue;
+      this.#unresumed.delete(rule);
+      rule.restored = true;
+      renewCopiedAlerts(rule, options.takenOver, nowMs);
+    }
     this.#events.onLoaded();
   }
 
@@ -73,8 +80,7 @@ export class AlertRecovery {
     };
     try {
       const resumption = { ...options.restore, ...schedule, ...times, readSeries, clock, signal };
-      if (hasCopiedAlerts(rule, options.takenOver, slotMs, schedule.intervalMs)) rule.restored = true;
-      else this.#events.onResumed(rule, await resumeRule(rule, resumption));
+      this.#events.onResumed(rule, await resumeRule(rule, resumption));
     } catch (error) {
       signal.throwIfAborted();
       // The rule continues with its saved alerts. If data is missing, its own query finds that out and holds it.

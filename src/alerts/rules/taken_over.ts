@@ -18,18 +18,17 @@ export interface TakenOver {
 export const hasCopiedAlerts = (
   rule: AlertingRule,
   takenOver: TakenOver | undefined,
-  slotMs: number,
+  nowMs: number,
   intervalMs: number,
 ): boolean =>
-  takenOver !== undefined && rule.alertCount > 0 && slotMs - takenOver.atMs <= startMsMax + 2 * intervalMs;
+  takenOver !== undefined && rule.alertCount > 0 && nowMs - takenOver.atMs <= startMsMax + 2 * intervalMs;
+
+export const isRenewing = (takenOver: TakenOver | undefined, nowMs: number): boolean =>
+  takenOver?.lacksInputs === true && nowMs < takenOver.atMs + holdMaxMs;
 
 /** For five minutes, the alerts that fired on Prometheus are sent whether or not the rule finds them. */
-export function renewCopiedAlerts(
-  rule: AlertingRule,
-  takenOver: TakenOver | undefined,
-  slotMs: number,
-): void {
-  if (takenOver?.lacksInputs !== true || slotMs >= takenOver.atMs + holdMaxMs) return;
+export function renewCopiedAlerts(rule: AlertingRule, takenOver: TakenOver | undefined, nowMs: number): void {
+  if (takenOver === undefined || !isRenewing(takenOver, nowMs)) return;
   for (const alert of rule.alerts) {
     if (alert.state !== 'firing' || alert.activeAtMs > takenOver.atMs) continue;
     alert.awaitedUntilMs = takenOver.atMs + holdMaxMs;

@@ -107,6 +107,10 @@ async function sentAfterTakeover(lacksInputs: boolean): Promise<string[]> {
   );
   world.answers.set('down', vector([{ id: 'b' }, 1]));
   const sent = new Map<string, number>();
+  if (lacksInputs) {
+    await group.resendAlerts(60 * minute, new AbortController().signal);
+    assert.equal(world.sent.length, 1, 'the copy is sent before the first evaluation');
+  }
   for (let minutes = 1; minutes <= 7; minutes++) {
     world.sent = [];
     await world.at(group, (60 + minutes) * minute);

@@ -104,7 +104,7 @@ export function startServices(
   wireShadow(context, alerting.unsent, () => applier.config?.prometheus);
   wireSlos(context, alerting.ruleCatalog, () => applier.config?.prometheus.storage);
   const capacity = wireCapacity(context, alerting.rules, applier);
-  const takeover = access && wireTakeover(context, access, { applier, capacity, gaps: storage.gaps });
+  const takeover = access && wireTakeover(context, access, { ...services, applier, capacity });
   const status = wireStatus(context, alerting, takeover);
 
   const stop = async (): Promise<void> => {

@@ -2,7 +2,9 @@
 import { join } from 'node:path';
 import { targetsCall } from '../../actors/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
+import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { Capacity } from '../../services/capacity/index.ts';
+import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import {
   type ImportDeps,
@@ -29,14 +31,53 @@ interface Parts {
   readonly applier: ConfigApplier;
   readonly capacity: Capacity;
   readonly gaps: GapKeeper;
+  readonly endpoints: AlertmanagerEndpoints;
 }
 
 const transferWaitMsMax = 30_000;
+const postDeadlineMs = 3_000;
+
+const alertmanagerCall: ControlCall<void, { node: string; isReached: boolean }> = controlCall(
+  'takeoverAlertmanager',
+  { deadlineMs: 2 * postDeadlineMs },
+);
+
+/** Every node sends the alerts of its own rule groups, so each must reach an Alertmanager that has receivers. */
+async function reachesAlertmanager(
+  { flags, cluster }: ClusterContext,
+  endpoints: AlertmanagerEndpoints,
+): Promise<boolean> {
+  if (flags.alertmanagerConfigFile !== '' || cluster.members.get(cluster.nodeId)?.meta.role !== 'node')
+    return true;
+  // Prometheus' usual localhost:9093 is the node's own port.
+  const ownPort = flags.alertmanagerListenAddress.split(':').at(-1);
+  const isOwn = ({ hostname, port }: URL): boolean =>
+    port === ownPort && /^(localhost|127\..*|\[::1\])$/.test(hostname);
+  const urls = endpoints.receivers().flatMap(({ url }) => (isOwn(new URL(url)) ? [] : url));
+  const signal = AbortSignal.timeout(postDeadlineMs);
+  return (
+    await Promise.all(urls.map((url) => endpoints.outside.reachesUrl(url, signal).catch(() => false)))
+  ).includes(true);
+}
+
+function ownConfig(
+  { config }: ConfigApplier,
+  flags: ClusterContext['flags'],
+): ReturnType<ImportDeps['config']> {
+  if (config === undefined || config.isPartial === true) return undefined;
+  const { storage, global } = config.prometheus;
+  const { retentionMs, retentionBytes } = storageSettings(storage, flags);
+  const defaults = {
+    intervalDefaultMs: global.evaluationIntervalMs,
+    queryOffsetDefaultMs: global.ruleQueryOffsetMs,
+  };
+  return { groups: config.ruleGroups, ...defaults, retentionMs, retentionBytes };
+}
 
 export function wireTakeover(
   context: ClusterContext,
   { servers, transfer }: TakeoverAccess,
-  { applier, capacity, gaps }: Parts,
+  { applier, capacity, gaps, endpoints }: Parts,
 ): Takeover {
   const { cluster, calls, entrances, flags, settings, clock, log } = context;
   const temporaryDirectory = join(settings.dataPath, 'takeover');
@@ -44,6 +85,12 @@ export function wireTakeover(
     entrances.transfers.pass({ source: 'takeover', cost: request.length }, transferWaitMsMax, undefined, () =>
       transfer(request),
     );
+  const alive = (): string[] =>
+    cluster.members.all().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
+  calls.handle(alertmanagerCall, async () => ({
+    node: cluster.nodeId,
+    isReached: await reachesAlertmanager(context, endpoints),
+  }));
   const deps: ImportDeps = {
     cluster,
     gaps,
@@ -53,19 +100,15 @@ export function wireTakeover(
     isShadow: flags.isShadow,
     newThread: (use) =>
       new ImportThread({ ...use, server: servers.settings, version, temporaryDirectory }, admitted),
-    config: () => {
-      if (applier.config === undefined || applier.config.isPartial === true) return undefined;
-      const { ruleGroups: groups, prometheus } = applier.config;
-      const { retentionMs, retentionBytes } = storageSettings(prometheus.storage, flags);
-      const { evaluationIntervalMs: intervalDefaultMs, ruleQueryOffsetMs: queryOffsetDefaultMs } =
-        prometheus.global;
-      return { groups, intervalDefaultMs, queryOffsetDefaultMs, retentionMs, retentionBytes };
-    },
+    config: () => ownConfig(applier, flags),
     targets: async () => {
-      const nodes = cluster.members.all().flatMap(({ state, meta }) => (state === 'alive' ? meta.id : []));
-      const { results, warnings } = await calls.all(targetsCall, { isBrief: true }, { nodes });
+      const { results, warnings } = await calls.all(targetsCall, { isBrief: true }, { nodes: alive() });
       if (warnings.length > 0) throw new CodedError('unavailable', warnings.join('; '));
       return results;
+    },
+    withoutAlertmanager: async () => {
+      const { results } = await calls.all(alertmanagerCall, undefined, { nodes: alive() });
+      return results.flatMap(({ node, isReached }) => (isReached ? [] : node));
     },
     capacity: () => capacity.view({ add: 0, without: [] }),
   };

@@ -40,6 +40,10 @@ export class AlertmanagerTrials implements OutsideWork {
     }));
   }
 
+  reachesUrl(url: string, signal: AbortSignal): Promise<boolean> {
+    return this.reaches(nameOf(url), signal);
+  }
+
   /** Posts an empty list of alerts. */
   async reaches(name: string, signal: AbortSignal): Promise<boolean> {
     const receiver = this.#receivers().find(({ url }) => nameOf(url) === name);

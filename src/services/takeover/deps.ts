@@ -33,6 +33,8 @@ export interface ImportDeps {
   readonly config: () => OwnConfig | undefined;
   /** Of all nodes. Rejects if one does not respond. */
   readonly targets: () => Promise<readonly OwnTarget[]>;
+  /** The nodes that could not deliver an alert. */
+  readonly withoutAlertmanager: () => Promise<readonly string[]>;
   readonly capacity: () => Promise<Pick<CapacityView, 'nodes'>>;
   readonly gaps: Pick<GapKeeper, 'change' | 'list'>;
   readonly clock: Clock;

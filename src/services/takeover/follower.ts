@@ -14,7 +14,7 @@ const fullPauseFactor = 10;
 const quickOverlapMs = 60_000;
 /** Prometheus accepts a sender's backlog up to about this age. */
 const backlogMs = 3_600_000;
-/** If more metrics of scraped jobs reach only Prometheus, they arrive with the reads of all series. */
+/** If more metrics of scraped jobs reach only Prometheus, their jobs are read whole. */
 const metricsMax = 500;
 
 type Thread = ReturnType<ImportDeps['newThread']>;
@@ -29,10 +29,12 @@ export interface FollowerThreads {
 export class Follower {
   /** The server's targets and rule groups when they were last read. */
   survey: Survey | undefined;
+  /** The cluster has scraped all of its targets, and takes over after these reads. */
+  isLastRead = false;
   readonly #url: string;
   readonly #deps: ImportDeps;
   readonly #threads: FollowerThreads;
-  #unsharedMetrics: readonly string[] = [];
+  #unshared: Pick<CopyResult, 'unsharedMetrics' | 'unsharedJobs'> = { unsharedMetrics: [], unsharedJobs: [] };
   /** On the monotonic clock. */
   #fullDueMs = 0;
   /** The end of the last read of the unshared series. */
@@ -66,14 +68,14 @@ export class Follower {
     const source = sources.find(({ url }) => url === this.#url);
     if (source === undefined) return;
     const range = { minMs: source.followedMs - overlapMs, maxMs: Math.floor(clock.nowMs()) };
-    const { sharedJobs, unsharedMetrics } = await this.#copy('full', range, undefined, config);
+    const { sharedJobs, ...unshared } = await this.#copy('full', range, undefined, config);
     await store.apply({ type: 'surveyed', beganMs, scrapedJobs: sharedJobs });
+    // Before its first scrapes, the cluster shares no series at all.
+    if (!this.#awaitsScrapes) this.#unshared = unshared;
     const backlog = { minMs: source.followedMs - backlogMs, maxMs: range.minMs };
     // Until then, the import of the history reads that time.
-    if (source.missing === undefined)
-      await this.#copy('full', backlog, unscrapedSelectors(this.#state.scrapedJobs), config);
+    if (source.missing === undefined) await this.#copy('full', backlog, this.#selectors([]), config);
     await store.apply({ type: 'followed', beganMs, url: this.#url, range });
-    this.#unsharedMetrics = unsharedMetrics.length <= metricsMax ? unsharedMetrics : [];
     const endMs = clock.monotonicMs();
     this.#fullDueMs = endMs + Math.max(fullPauseMs, fullPauseFactor * (endMs - startMs));
   }
@@ -86,13 +88,23 @@ export class Follower {
     const range = { minMs: Math.max(this.#readMs, maxMs - overlapMs) - quickOverlapMs, maxMs };
     const { schedules, ownRulesFromMs } = seamSettings(state, config, [], this.#deps.isShadow);
     const results = range.minMs < ownRulesFromMs + overlapMs ? schedules.keys() : [];
-    await this.#copy(
-      'quick',
-      range,
-      unscrapedSelectors(state.scrapedJobs, [...results, ...this.#unsharedMetrics]),
-      config,
-    );
+    await this.#copy('quick', range, this.#selectors([...results]), config);
     this.#readMs = Math.max(this.#readMs, maxMs);
+  }
+
+  /** Selects the unshared series, and all series of these metrics. */
+  #selectors(metrics: readonly string[]): string[] {
+    const [{ scrapedJobs }, { unsharedMetrics, unsharedJobs }] = [this.#state, this.#unshared];
+    if (unsharedMetrics.length <= metricsMax)
+      return unscrapedSelectors(scrapedJobs, [...metrics, ...unsharedMetrics]);
+    return unscrapedSelectors(
+      scrapedJobs.filter((job) => !unsharedJobs.includes(job)),
+      metrics,
+    );
+  }
+
+  get #awaitsScrapes(): boolean {
+    return this.#state.active === undefined && !this.isLastRead;
   }
 
   get #state(): TakeoverState {
@@ -105,7 +117,8 @@ export class Follower {
     selectors: readonly string[] | undefined,
     config: OwnConfig,
   ): Promise<CopyResult> {
-    const seam = seamSettings(this.#state, config, this.survey?.groups ?? [], this.#deps.isShadow);
+    const settings = seamSettings(this.#state, config, this.survey?.groups ?? [], this.#deps.isShadow);
+    const seam = { ...settings, awaitsScrapes: this.#awaitsScrapes };
     return this.#threads[thread].run('copy', { from: { url: this.#url }, range, selectors, seam });
   }
 }

@@ -9,7 +9,8 @@ import type { ImportDeps, OwnConfig } from './deps.ts';
 import { Follower, type FollowerThreads } from './follower.ts';
 import { HistoryImport } from './history_import.ts';
 import { hasHistory, isEmpty, type TakeoverState } from './machine/state.ts';
-import { missingGroups, TargetComparison } from './obstacles.ts';
+import { missingAlertmanager, missingRules, TargetComparison } from './obstacles.ts';
+import type { Survey } from './thread/server_state.ts';
 
 const tickMs = 500;
 const retryMs = 5_000;
@@ -33,6 +34,7 @@ export class Importer {
   readonly #history: HistoryImport;
   readonly #followers = new Map<string, Follower>();
   readonly #targets = new TargetComparison();
+  readonly #compared = new WeakSet<Survey>();
   readonly #timers: readonly Timer[];
   readonly #startedMs: number;
   readonly #errors = new Map<string, string>();
@@ -95,7 +97,7 @@ export class Importer {
         this.#errors.delete(what);
         nextMs = pauseAfter(clock.monotonicMs() - startMs);
       } catch (error) {
-        if (!this.#errors.has(what) && !this.#isStopped)
+        if (!this.#errors.has(what) && !this.#isStopped && this.#responding().length > 0)
           log.warn({ err: errorText(error) }, `Failed to ${what}; retrying`);
         this.#errors.set(what, `Failed to ${what}: ${errorText(error)}`);
         // The time was spent on retries or a timeout, and says nothing about the load.
@@ -121,33 +123,39 @@ export class Importer {
     const startMs = clock.monotonicMs();
     const isLast = state.active === undefined && (await this.#mayTakeOver(state, config, urls));
     this.#surveyMs = clock.monotonicMs() - startMs;
-    for (const follower of urls.map((url) => this.#followerOf(url)))
+    for (const follower of urls.map((url) => this.#followerOf(url))) {
+      follower.isLastRead = isLast;
       if (isLast || follower.isFullReadDue)
         await follower.readAll(config).finally(() => this.#threads.full.stop());
+    }
     if (!isLast) return;
     await this.#readUnshared(config, urls);
     await this.#copyAlerts(config, urls);
     await store.apply({ type: 'caughtUp', beganMs: state.beganMs, nowMs: Math.floor(clock.nowMs()) });
   }
 
-  /** Also notes the obstacles. While the history is imported, it makes do with the last survey of each server. */
+  /** Also notes the obstacles. While the history is imported, it looks for them only after each read of all series. */
   async #mayTakeOver(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<boolean> {
     const isDue = hasHistory(state) && state.sources.every((one) => isEmpty(one) || urls.includes(one.url));
     const followers = urls.map((url) => this.#followerOf(url));
     if (isDue) for (const follower of followers) await follower.takeSurvey();
     const surveys = followers.flatMap(({ survey }) => survey ?? []);
-    const own = surveys.length === 0 ? [] : await this.#deps.targets();
-    const elapsedMs = this.#deps.clock.monotonicMs() - this.#startedMs;
-    const groups = missingGroups(
-      surveys.flatMap((survey) => survey.groups),
-      config,
-    );
-    const targets = this.#targets.obstacles(
+    if (surveys.every((survey) => this.#compared.has(survey))) return isDue;
+    const { targets, withoutAlertmanager, clock } = this.#deps;
+    const [own, elapsedMs] = [await targets(), clock.monotonicMs() - this.#startedMs];
+    const ofTargets = this.#targets.obstacles(
       surveys.flatMap((survey) => survey.targets),
       own,
       elapsedMs,
     );
-    this.#obstacles = [...groups, ...(isDue || elapsedMs > discoveryMs ? targets : [])];
+    const unreaching = surveys.some((survey) => survey.hasAlertmanager) ? await withoutAlertmanager() : [];
+    const ofRules = new Set(surveys.flatMap((survey) => missingRules(survey, config)));
+    const isDiscovered = isDue || elapsedMs > discoveryMs;
+    this.#obstacles = [
+      ...ofRules,
+      ...(isDiscovered ? [...ofTargets, ...missingAlertmanager(unreaching)] : []),
+    ];
+    if (isDiscovered) for (const survey of surveys) this.#compared.add(survey);
     const isScraping = elapsedMs > firstScrapesMsMax || own.every(({ health }) => health !== 'unknown');
     return isDue && isScraping && this.#obstacles.length === 0;
   }

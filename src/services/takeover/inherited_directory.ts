@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import type { Holder, TakeoverState } from './machine/state.ts';
+import { type Holder, overlapMs, type TakeoverState } from './machine/state.ts';
 import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
 import type { CopyRequest } from './thread/messages.ts';
 
@@ -29,9 +29,10 @@ const missingUntilMs = ({ sources }: TakeoverState): number =>
 function coveredOf(state: TakeoverState): CopyRequest['seam']['covered'] {
   const minMs = missingUntilMs(state) + 1;
   const followedMs = Math.min(...state.sources.map((source) => source.followedMs));
+  const isComplete = state.active?.cause === 'complete';
   return {
-    scrapes: { minMs, maxMs: state.beganMs },
-    results: { minMs, maxMs: state.active?.cause === 'complete' ? Number.POSITIVE_INFINITY : followedMs },
+    scrapes: { minMs, maxMs: isComplete ? state.beganMs : Math.min(state.beganMs, followedMs - overlapMs) },
+    results: { minMs, maxMs: isComplete ? Number.POSITIVE_INFINITY : followedMs },
   };
 }
 

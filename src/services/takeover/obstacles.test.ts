@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
 import type { NodeCapacityView } from '../../server/api/index.ts';
-import { neededBytes, roomBytes, TargetComparison } from './obstacles.ts';
+import { missingRules, neededBytes, roomBytes, TargetComparison } from './obstacles.ts';
 
 test('a target is in the way until it has once been up here or down there', () => {
   const comparison = new TargetComparison();
@@ -28,6 +29,26 @@ test('a job stays missing while a restarted Prometheus lists no targets', () => 
   );
   assert.deepEqual(comparison.obstacles([], [], 60_000), missing);
   assert.deepEqual(comparison.obstacles([], [], 180_000), []);
+});
+
+test('a target with another instance label is in the way until Prometheus drops it', () => {
+  const comparison = new TargetComparison();
+  const theirs = (instance: string) => [{ scrapePool: 'node', job: 'node', instance, health: 'up' }];
+  const own = [{ scrapePool: 'node', labels: { instance: 'host:9100' }, health: 'up' }];
+  assert.match(comparison.obstacles(theirs('localhost:9100'), own, 0).join(), /missing here.*localhost:9100/);
+  assert.deepEqual(comparison.obstacles(theirs('host:9100'), own, 1), []);
+});
+
+test('a rule is missing although another file has a group of that name', () => {
+  const groups = [{ name: 'alerts', rules: [{ alert: 'Down', record: '' }] }] as unknown as RuleGroupConfig[];
+  const rules = [
+    { group: 'disks', name: 'Down' },
+    { group: 'alerts', name: 'Down' },
+    { group: 'alerts', name: 'Full' },
+  ];
+  assert.deepEqual(missingRules({ rules }, { groups }), [
+    'Prometheus has rules that the cluster lacks: Down (disks), Full (alerts)',
+  ]);
 });
 
 test('the room is that of the fullest node, for its share of the replicas', () => {

@@ -1,8 +1,9 @@
 /** Finds the reasons why taking over would lose history, miss pages or cause false ones. */
+import { predecessors } from '../../lib/base/index.ts';
 import type { CapacityView } from '../../server/api/index.ts';
 import type { OwnConfig, OwnTarget } from './deps.ts';
 import type { Range } from './machine/state.ts';
-import type { SourceGroup, SourceSize, SourceTarget } from './thread/server_state.ts';
+import type { SourceSize, SourceTarget, Survey } from './thread/server_state.ts';
 
 const namedMax = 5;
 /** A Prometheus that has just restarted lists no targets until its discovery has run. That must not end a wait. */
@@ -19,14 +20,28 @@ function listed(names: Iterable<string>): string {
 const sentence = (start: string, names: readonly string[]): string[] =>
   names.length === 0 ? [] : [`${start}: ${listed(names)}`];
 
-export function missingGroups(
-  theirs: readonly SourceGroup[],
+/** Rules are counted by their name, so that one may be edited or moved to another group. */
+export function missingRules(
+  { rules }: Pick<Survey, 'rules'>,
   { groups }: Pick<OwnConfig, 'groups'>,
 ): string[] {
-  const own = new Set(groups.map(({ name }) => name));
-  const missing = theirs.map(({ name }) => name).filter((name) => !own.has(name));
-  return sentence('Prometheus has rule groups that the cluster lacks', missing);
+  const own = groups.flatMap(({ name: group, rules }) =>
+    rules.map(({ alert, record }) => ({ group, name: alert || record })),
+  );
+  const found = predecessors(
+    own,
+    rules,
+    ({ group, name }) => `${group}\n${name}`,
+    ({ name }) => name,
+  );
+  const missing = rules
+    .filter((_, i) => found[i] === undefined)
+    .map(({ group, name }) => `${name} (${group})`);
+  return sentence('Prometheus has rules that the cluster lacks', missing);
 }
+
+export const missingAlertmanager = (nodes: readonly string[]): string[] =>
+  sentence('Prometheus has an Alertmanager, but these nodes reach none', nodes);
 
 const nameOf = (scrapePool: string, instance = ''): string => `${instance} (${scrapePool})`;
 
@@ -38,27 +53,32 @@ export class TargetComparison {
 
   /** The jobs and targets that work on Prometheus only. */
   obstacles(theirs: readonly SourceTarget[], own: readonly OwnTarget[], nowMs: number): string[] {
-    for (const target of theirs)
-      this.#theirs.set(nameOf(target.scrapePool, target.instance), { target, listedMs: nowMs });
-    for (const [name, { listedMs }] of this.#theirs)
-      if (nowMs - listedMs > rememberedMs) this.#theirs.delete(name);
-    const pools = new Set(own.map(({ scrapePool }) => scrapePool));
-    const failing = new Set<string>();
-    for (const { scrapePool, labels, health } of own) {
-      const name = nameOf(scrapePool, labels['instance']);
-      if (health === 'up') this.#cleared.add(name);
-      if (health === 'down') failing.add(name);
+    for (const one of theirs) {
+      const name = nameOf(one.scrapePool, one.instance);
+      const target = one.health === 'unknown' ? (this.#theirs.get(name)?.target ?? one) : one;
+      this.#theirs.set(name, { target, listedMs: nowMs });
     }
-    const [jobs, targets]: [string[], string[]] = [[], []];
+    const theirPools = new Set(theirs.map(({ scrapePool }) => scrapePool));
+    for (const [name, { target, listedMs }] of this.#theirs)
+      if (nowMs - listedMs > (theirPools.has(target.scrapePool) ? 0 : rememberedMs))
+        this.#theirs.delete(name);
+    const pools = new Set(own.map(({ scrapePool }) => scrapePool));
+    const healths = new Map(
+      own.map(({ scrapePool, labels, health }) => [nameOf(scrapePool, labels['instance']), health]),
+    );
+    for (const [name, health] of healths) if (health === 'up') this.#cleared.add(name);
+    const [jobs, absent, down]: [string[], string[], string[]] = [[], [], []];
     for (const [name, { target }] of this.#theirs) {
-      const { scrapePool, health } = target;
-      if (!pools.has(scrapePool)) jobs.push(scrapePool);
-      else if (health === 'down') this.#cleared.add(name);
-      else if (failing.has(name) && !this.#cleared.has(name)) targets.push(name);
+      if (target.health === 'down') this.#cleared.add(name);
+      if (!pools.has(target.scrapePool)) jobs.push(target.scrapePool);
+      else if (this.#cleared.has(name) || target.health !== 'up') continue;
+      else if (!healths.has(name)) absent.push(name);
+      else if (healths.get(name) === 'down') down.push(name);
     }
     return [
       ...sentence('Prometheus scrapes jobs that have no target here', jobs),
-      ...sentence('Prometheus scrapes targets that are down here', targets),
+      ...sentence('Prometheus scrapes targets that are missing here, or have another instance label', absent),
+      ...sentence('Prometheus scrapes targets that are down here', down),
     ];
   }
 }

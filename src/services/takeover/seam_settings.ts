@@ -35,6 +35,7 @@ export function seamSettings(
   const sinceMs = active?.sinceMs ?? Number.POSITIVE_INFINITY;
   return {
     scrapedJobs,
+    awaitsScrapes: active === undefined,
     normalizes: isVersion2,
     schedules: schedulesOf(config, theirs),
     pushedFromMs: isShadow ? Number.POSITIVE_INFINITY : sinceMs,

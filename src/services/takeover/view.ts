@@ -110,7 +110,10 @@ function activeSummary(view: Facts, phase: TakeoverView['phase'], isShadow: bool
     );
     if (missing.some(({ state }) => state === 'answering'))
       sentences.push(`It is being imported${progressText(view)}`);
-  } else if (phase === 'following') sentences.push('Prometheus still runs, and its new samples are imported');
+  } else if (phase === 'following') {
+    const [earliest] = view.sources.flatMap(({ followedUntil }) => followedUntil ?? []).sort();
+    sentences.push(`Prometheus still runs, and all its samples up to ${earliest} are imported`);
+  }
   return [...sentences, ...(view.error === null ? [] : [view.error])].join('. ');
 }
 

@@ -127,7 +127,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ...each(
     refused,
     '/api/v1/cluster/',
-    'bucket capacity targets verify recover split maintenance reload drain undrain forget transfer gaps/accept gaps/filled',
+    'bucket capacity targets verify recover split maintenance reload take-over drain undrain forget transfer gaps/accept gaps/filled',
   ),
   ...each(
     refused,

@@ -32,6 +32,7 @@ export interface CopyProgress {
 export interface CopyResult {
   readonly sharedJobs: readonly string[];
   readonly unsharedMetrics: readonly string[];
+  readonly unsharedJobs: readonly string[];
   /** The files that could not be read. */
   readonly damage: readonly string[];
 }

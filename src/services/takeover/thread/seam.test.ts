@@ -111,3 +111,9 @@ test('the other server of a pair adds its pushed samples to the imported time, b
   assert.deepEqual(imported(times, [], { covered, schedules, isScraped: false }), [30_000, 150_000]);
   assert.deepEqual(imported(times, [], { covered, isScraped: false }), times);
 });
+
+test("the newest sample waits for the cluster's first scrape, which may double it", () => {
+  const theirs = every(30_000, 0, 600_000);
+  assert.equal(imported(theirs, [], { nowMs: 601_000, awaitsScrapes: true }).at(-1), 540_000);
+  assert.equal(imported(theirs, [602_000], { nowMs: 610_000, awaitsScrapes: true }).at(-1), 570_000);
+});

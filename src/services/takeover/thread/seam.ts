@@ -11,6 +11,8 @@ export const neighbourMsMax = 300_000;
 const nearShare = 0.75;
 /** For this many intervals after the cluster's newest sample, its next one may still be on its way. */
 const awaitedIntervals = 3;
+/** `nearShare`, and half an interval for the scrape itself. */
+const heldIntervals = 1.25;
 const intervalDefaultMs = 60_000;
 
 /** The timestamps at which a rule group stores its results. */
@@ -25,6 +27,8 @@ export interface SeamRules {
   readonly nowMs: number;
   /** Prometheus scrapes the series' job. */
   readonly isScraped: boolean;
+  /** The cluster's first scrape may be about to come. The newest samples, which it could double, are left to a later read. */
+  readonly awaitsScrapes?: boolean;
   /** Senders may write to the cluster from this time on. Each of their samples goes to one system, so it doubles none. */
   readonly pushedFromMs: number;
   /** The schedules of the rules that store this metric, and the time from which only the cluster's results count. */
@@ -72,12 +76,17 @@ export function choose(series: SeriesColumns, stored: Float64Array, rules: SeamR
   const own = stored.filter((timeMs) => !has(timestamps, timeMs));
   const isDouble = isShared(own, rules) ? doubleTest(timestamps, own, rules) : () => false;
   const isLate = lateResultTest(series, rules);
+  const isHeld = rules.awaitsScrapes === true && rules.isScraped && rules.schedules.length === 0;
+  const intervalMs = isHeld ? (intervalOf(timestamps) ?? intervalDefaultMs) : 0;
+  const heldFromMs = isHeld
+    ? rules.nowMs - Math.min(heldIntervals * intervalMs, neighbourMsMax / 2)
+    : Infinity;
   const picks: number[] = [];
   let hasDoubles = false;
   for (const [i, timeMs] of timestamps.entries()) {
     if (has(stored, timeMs) || isCovered(timeMs, rules)) continue;
     if (isDouble(timeMs)) hasDoubles = true;
-    else if (!isLate(i)) picks.push(i);
+    else if (!isLate(i) && timeMs < heldFromMs) picks.push(i);
   }
   return { picks, hasDoubles };
 }

@@ -21,7 +21,8 @@ const batchNamesMax = 200;
 const patternLengthMax = 4_000;
 const none = new Float64Array(0);
 
-export interface SeamSettings extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs' | 'covered'> {
+export interface SeamSettings
+  extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs' | 'covered' | 'awaitsScrapes'> {
   readonly scrapedJobs: readonly string[];
   /** Spell `le` and `quantile` of scraped and recorded series as the cluster does, so that each series continues. */
   readonly normalizes: boolean;
@@ -34,8 +35,9 @@ type Cluster = Pick<TransferClient, 'shardOf' | 'ranges' | 'read'>;
 export class SeamFilter {
   /** The jobs of the series that both systems turned out to scrape. With `honor_labels`, no target has these jobs. */
   readonly sharedJobs: Set<string> = new Set();
-  /** The metrics of scraped jobs with a live series that only Prometheus gets. */
+  /** The metrics and jobs of the live series that only Prometheus gets, although it scrapes their job. */
   readonly unsharedMetrics: Set<string> = new Set();
+  readonly unsharedJobs: Set<string> = new Set();
   readonly #cluster: Cluster;
   readonly #settings: SeamSettings;
   readonly #scrapedJobs: ReadonlySet<string>;
@@ -50,7 +52,9 @@ export class SeamFilter {
 
   async *filter(all: AsyncIterable<SeriesColumns>, range: Range): AsyncGenerator<SeriesColumns> {
     const { ownRulesFromMs, covered } = this.#settings;
-    const isWhole = range.maxMs < Math.min(ownRulesFromMs, covered?.results.minMs ?? ownRulesFromMs);
+    const isWhole =
+      range.maxMs <
+      Math.min(this.#nowMs - neighbourMsMax, ownRulesFromMs, covered?.results.minMs ?? ownRulesFromMs);
     const hasSamples = new Map<number, boolean>();
     let batch: SeriesColumns[] = [];
     let samples = 0;
@@ -113,7 +117,10 @@ export class SeamFilter {
     const last = timestamps.length - 1;
     const isLive = this.#nowMs - (timestamps[last] ?? 0) < neighbourMsMax && !isStaleAt(series, last);
     if (hasDoubles) this.sharedJobs.add(job);
-    else if (isScraped && isLive) this.unsharedMetrics.add(labels.metricName);
+    else if (isScraped && isLive) {
+      this.unsharedMetrics.add(labels.metricName);
+      this.unsharedJobs.add(job);
+    }
     return picks;
   }
 

@@ -22,6 +22,8 @@ export interface SourceGroup {
 export interface Survey {
   readonly targets: readonly SourceTarget[];
   readonly groups: readonly SourceGroup[];
+  readonly rules: readonly { readonly group: string; readonly name: string }[];
+  readonly hasAlertmanager: boolean;
   readonly isVersion2: boolean;
 }
 
@@ -75,8 +77,13 @@ export async function surveyOf(server: Server, signal: AbortSignal): Promise<Sur
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
   const build = (await server.data('/api/v1/status/buildinfo', {}, signal)) as Partial<Texts>;
+  const { activeAlertmanagers } = (await server.data('/api/v1/alertmanagers', {}, signal)) as {
+    activeAlertmanagers: readonly unknown[];
+  };
   return {
     isVersion2: isVersion2(build),
+    hasAlertmanager: activeAlertmanagers.length > 0,
+    rules: groups.flatMap(({ name: group, rules }) => rules.map(({ name }) => ({ group, name }))),
     targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
       scrapePool,
       job,

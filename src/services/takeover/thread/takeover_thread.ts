@@ -52,7 +52,12 @@ const tasks: Tasks = {
       signal: new AbortController().signal,
       onProgress,
     });
-    return { sharedJobs: [...filter.sharedJobs], unsharedMetrics: [...filter.unsharedMetrics], damage };
+    return {
+      sharedJobs: [...filter.sharedJobs],
+      unsharedMetrics: [...filter.unsharedMetrics],
+      unsharedJobs: [...filter.unsharedJobs],
+      damage,
+    };
   },
   survey: (url) => surveyOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
   size: (url) => sizeOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),

@@ -38,13 +38,13 @@ test('a URL that has never responded blocks until an operator goes ahead, and on
   assert.deepEqual([takeover?.phase, verdict.problems], ['done', []]);
 });
 
-test('the takeover waits for room, a job and a rule group, and with --shadow it sends nothing', {
+test('the takeover waits for room, a job, rules and an Alertmanager, and with --shadow it sends nothing', {
   skip,
 }, async (context) => {
   const change = await Switch.prepare(context);
   const { world } = change;
   const [config, whole] = [join(world.directory, 'own.yml'), readFileSync(world.configFile, 'utf8')];
-  writeFileSync(config, whole.replace(/^rule_files.*|^- \{job_name: federation.*/gm, ''));
+  writeFileSync(config, whole.replace(/^rule_files.*|^alerting.*|^- \{job_name: federation.*/gm, ''));
   world.isReadable = true;
   world.blockBytes = 1e15;
   await change.startNodes(1, [`--config.file=${config}`, '--shadow', '--web.enable-lifecycle']);
@@ -52,7 +52,8 @@ test('the takeover waits for room, a job and a rule group, and with --shadow it 
   await waitsFor(
     node,
     /The history needs about .* GB/,
-    /rule groups that the cluster lacks: alerting, recording/,
+    /rules that the cluster lacks: Busy \(alerting\)/,
+    /these nodes reach none: node-1/,
   );
   assert.deepEqual((await query(node.url, 'backup_done[4h]')).data.result, []);
   world.blockBytes = undefined;
@@ -103,7 +104,7 @@ test('two shards behind passwords are both imported', { skip }, async (context) 
     );
     flags.push(`--take-over=${server.url}`);
   }
-  const own = `rule_files: [${file('own.yml', 'groups: [{name: g, rules: []}]\n')}]\n`;
+  const own = `rule_files: [${file('own.yml', 'groups: [{name: g, rules: [{record: of_shard_0, expr: none}, {record: of_shard_1, expr: none}]}]\n')}]\n`;
   const refused = await startNode(context, [...flags, '--workers=1'], own);
   await waitsFor(refused, /has never responded: .*401/);
   await refused.kill();
@@ -115,7 +116,7 @@ test('two shards behind passwords are both imported', { skip }, async (context) 
     own,
   );
   await node.waitFor('in sync', () => isInSync(node));
-  const { data, warnings } = await query(node.url, '{__name__=~"of_shard_."}');
+  const { data, warnings } = await query(node.url, '{__name__=~"of_shard_."}[5m]');
   assert.equal(warnings, undefined);
   assert.deepEqual(data.result.map(({ metric }) => metric['__name__']).sort(), ['of_shard_0', 'of_shard_1']);
 });

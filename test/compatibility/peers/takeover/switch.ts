@@ -189,6 +189,11 @@ export class Switch {
         .filter((timeMs) => timeMs >= fromMs && timeMs <= untilMs);
       const distances = [...times, untilMs].map((timeMs, i) => timeMs - (times[i - 1] ?? fromMs));
       assert.ok(Math.max(...distances) <= 2 * intervalMs, `${selector} has a hole: ${distances}`);
+      if (selector.startsWith('up'))
+        assert.ok(
+          Math.min(...distances.slice(1, -1).slice(0, 8)) > intervalMs / 4,
+          `the first scrape is doubled: ${distances}`,
+        );
       assert.ok(times.length <= (untilMs - fromMs) / intervalMs + 2, `${selector} is doubled: ${distances}`);
     }
     for (const [timeMs, value] of await samplesOf(this.node, 'job:jobs:increase1h'))
