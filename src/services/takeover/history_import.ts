@@ -88,7 +88,7 @@ export class HistoryImport {
         range: { ...range, minMs },
         oldestMs: Math.max(0, oldestMs),
       });
-    const onProgress = ({ completeFromMs, oldestMs, share }: CopyProgress): void => {
+    const onProgress = ({ completeFromMs, oldestMs, share, retryReason }: CopyProgress): void => {
       // The next commit includes this one.
       commit(completeFromMs, oldestMs).catch(() => undefined);
       const whole = beganMs - Math.max(oldestMs, range.minMs);
@@ -97,6 +97,7 @@ export class HistoryImport {
       const secondsLeft = Math.ceil((((clock.monotonicMs() - startMs) / 1000) * (servers - share)) / share);
       this.report = {
         obstacles: [],
+        error: retryReason,
         percent: Math.min(99, Math.floor(100 * done)),
         ...(share > 0 && { secondsLeft }),
       };

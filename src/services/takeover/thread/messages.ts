@@ -27,6 +27,8 @@ export interface CopyProgress {
   readonly completeFromMs: number;
   readonly oldestMs: number;
   readonly share: number;
+  /** Why the cluster does not take or give samples at present, such as a shard without an owner. */
+  readonly retryReason?: string;
 }
 
 export interface CopyResult {

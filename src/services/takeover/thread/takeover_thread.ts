@@ -5,7 +5,7 @@ import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
 import { copyHistory, SourceServer } from '../../../bulk/migrate/index.ts';
 import { systemClock as clock, errorText } from '../../../lib/base/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../storage/transfer/index.ts';
-import type { FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
+import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
 import { SeamFilter } from './seam_filter.ts';
 import { alertingRulesOf, sizeOf, surveyOf } from './server_state.ts';
 
@@ -41,7 +41,11 @@ function serverAt(url: string, use: 'samples' | 'api'): SourceServer {
 
 const tasks: Tasks = {
   async copy({ from, range, selectors, seam }, onProgress) {
-    const api = new ClusterApi([connection], { clock });
+    let last: CopyProgress = { completeFromMs: range.maxMs + 1, oldestMs: 0, share: 0 };
+    const api = new ClusterApi([connection], {
+      clock,
+      onRetry: (retryReason) => onProgress({ ...last, retryReason }),
+    });
     const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs());
     const { damage } = await copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
       api,
@@ -50,7 +54,10 @@ const tasks: Tasks = {
       filter: (series, period) => filter.filter(series, period),
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
-      onProgress,
+      onProgress: (progress) => {
+        last = progress;
+        onProgress(progress);
+      },
     });
     return {
       sharedJobs: [...filter.sharedJobs],
