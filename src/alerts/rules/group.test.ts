@@ -134,6 +134,44 @@ test('a reload keeps the pending time and the slot', async () => {
   assert.ok(written.includes('ALERTS{alertname="Down", alertstate="firing", instance="a"}@180000=1'));
 });
 
+/** Gives the group that starts after an outage the alerts of the one before it. */
+function savedState(beforeOutage: RuleGroup, started: () => RuleGroup) {
+  const shared = {
+    isSuspended: false,
+    mustTakeOver: true,
+    lifetimeMinMs: 0,
+    attach: () => undefined,
+    save: async () => true,
+    saveHolds: async () => undefined,
+    prune: async () => undefined,
+    clear: async () => undefined,
+    takeOver: async () => {
+      shared.mustTakeOver = false;
+      started().alertingRules[0]?.replaceAlerts(beforeOutage.alertingRules[0]?.alerts ?? []);
+    },
+  };
+  return shared;
+}
+
+for (const forMs of [minute, 15 * minute]) {
+  test(`an alert that fires through an outage is in ALERTS at once, with a \`for\` of ${forMs / minute} minutes`, async () => {
+    const world = new RuleWorld();
+    const config = groupConfig([ruleConfig({ alert: 'Down', forMs })]);
+    world.answers.set('up == 0', vector([{ instance: 'a' }, 0]));
+    const beforeOutage = world.group(config);
+    for (let at = 1; at <= 20; at++) await world.at(beforeOutage, at * minute);
+    const readSeries = async () => ({ series: [forState(60, 20 * minute)], incomplete: false });
+    const started: RuleGroup = world.group(
+      config,
+      {},
+      { shared: savedState(beforeOutage, () => started), readSeries },
+    );
+    await started.takeOver();
+    const written = await world.at(started, 30 * minute);
+    assert.ok(written.includes('ALERTS{alertname="Down", alertstate="firing", instance="a"}@1800000=1'));
+  });
+}
+
 for (const stepsBeforeReload of [0, 1]) {
   test(`a reload ${stepsBeforeReload} steps after an outage does not resolve an alert whose data is not back`, async () => {
     const world = new RuleWorld();
@@ -142,20 +180,7 @@ for (const stepsBeforeReload of [0, 1]) {
     const beforeOutage = world.group(config);
     await world.at(beforeOutage, minute);
     world.answers.clear();
-    const shared = {
-      isSuspended: false,
-      mustTakeOver: true,
-      lifetimeMinMs: 0,
-      attach: () => undefined,
-      save: async () => true,
-      saveHolds: async () => undefined,
-      prune: async () => undefined,
-      clear: async () => undefined,
-      takeOver: async () => {
-        shared.mustTakeOver = false;
-        started.alertingRules[0]?.replaceAlerts(beforeOutage.alertingRules[0]?.alerts ?? []);
-      },
-    };
+    const shared = savedState(beforeOutage, () => started);
     const deps = { shared, readSeries: async () => ({ series: [], incomplete: false }) };
     const started: RuleGroup = world.group(config, {}, deps);
     await started.takeOver();

@@ -20,6 +20,7 @@ export interface ResumeOptions {
   readonly slotMs: number;
   readonly intervalMs: number;
   readonly outageToleranceMs: number;
+  readonly gracePeriodMs: number;
   /** When this node began to evaluate rules. */
   readonly servingSinceMs: number;
   readonly readSeries: SeriesReader;
@@ -60,8 +61,24 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     return alert.state !== 'pending' || !isOutage;
   });
   rule.replaceAlerts(kept);
+  rule.restored ||= firesWithoutRestore(rule, [...recorded.keys()], options.gracePeriodMs);
   const ageMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
   return recorded.size === 0 || incomplete ? undefined : slotMs - ageMs;
+}
+
+/**
+ * Whether the rule has firing alerts, and the restore would change nothing. A rule writes no ALERTS while it waits for the restore,
+ * but it sends its firing alerts. A rule over ALERTS, such as one that inhibits them, would resolve meanwhile.
+ */
+function firesWithoutRestore(
+  rule: AlertingRule,
+  recorded: readonly string[],
+  gracePeriodMs: number,
+): boolean {
+  const firing = new Set(
+    rule.alerts.flatMap(({ state, labels }) => (state === 'firing' ? [labels.key()] : [])),
+  );
+  return firing.size > 0 && (rule.config.forMs < gracePeriodMs || recorded.every((key) => firing.has(key)));
 }
 
 /**
