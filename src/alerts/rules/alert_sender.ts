@@ -1,4 +1,5 @@
 /** Sends a group's alerts to the alert leader: after an evaluation, in place of one, and again for a new leader. */
+import { repeat } from '../../lib/base/index.ts';
 import { isHeartbeat } from '../../lib/model/index.ts';
 import { type Alert, isUnconfirmed } from './alert.ts';
 import type { AlertingRule } from './alerting_rule.ts';
@@ -17,6 +18,9 @@ export class AlertSender {
   readonly #group: GroupSetup;
   readonly #deps: Deps;
   readonly #large: LargeRules;
+  readonly #expiring = new Set<AlertingRule>();
+  /** While an evaluation overruns its interval: the earliest end of the alerts that it sends. Otherwise 0. */
+  #overrunEndMs = 0;
 
   constructor(group: GroupSetup, deps: Deps, large: LargeRules) {
     this.#group = group;
@@ -28,6 +32,7 @@ export class AlertSender {
   send(rule: AlertingRule, { slotMs, signal, sends }: Step): void {
     const { options, schedule } = this.#group;
     this.unsent.delete(rule);
+    this.#expiring.delete(rule);
     const post = async (isSaved: boolean): Promise<void> => {
       if (!isSaved && rule.alertCount > 0) this.unsent.add(rule);
       const due = rule.alertsToSend(slotMs, options.resendDelayMs, schedule.intervalMs);
@@ -44,6 +49,42 @@ export class AlertSender {
     // A query that timed out has taken two minutes, so the alerts may have become due since the slot.
     const slotMs = Math.max(step.slotMs, Math.floor(this.#deps.clock.nowMs()));
     if (!isHeartbeat(rule.labels)) this.send(rule, { ...step, slotMs });
+  }
+
+  /** For a rule that fails through its own fault. Its alerts are not renewed until it sends them again. */
+  letExpire(rule: AlertingRule): void {
+    this.#expiring.add(rule);
+  }
+
+  /**
+   * Runs an evaluation, and renews the rules' firing alerts in each interval that it overruns. They would otherwise expire at the
+   * receiver while a query waits for CPU time, or for the rules before it.
+   */
+  async renewDuring<T>(rules: readonly AlertingRule[], evaluate: () => Promise<T>): Promise<T> {
+    const timer = repeat(this.#deps.clock, this.#group.schedule.intervalMs, (signal) =>
+      this.#renewSent(rules, signal),
+    );
+    try {
+      return await evaluate();
+    } finally {
+      timer.cancel();
+      this.#overrunEndMs = 0;
+    }
+  }
+
+  /** Leaves `lastSentAtMs` as it is, so that the running evaluation still sends a resolution at once. */
+  async #renewSent(rules: readonly AlertingRule[], signal: AbortSignal): Promise<void> {
+    const { options, schedule } = this.#group;
+    const periodMs = Math.max(schedule.intervalMs, options.resendDelayMs);
+    const endMs = Math.floor(this.#deps.clock.nowMs()) + 4 * periodMs;
+    this.#overrunEndMs = endMs;
+    const isDue = ({ state, validUntilMs = endMs }: Alert): boolean =>
+      state === 'firing' && validUntilMs <= endMs - periodMs;
+    // A large rule that is running sends its own alerts.
+    const waiting = rules.filter(
+      (rule) => !isHeartbeat(rule.labels) && !this.#expiring.has(rule) && !this.#large.isRunning(rule),
+    );
+    await Promise.all(waiting.map((rule) => this.#post(rule, rule.alerts.filter(isDue), undefined, signal)));
   }
 
   /** Sends every firing and recently resolved alert of these rules again. */
@@ -64,13 +105,19 @@ export class AlertSender {
   }
 
   /** Alerts that could not be sent count as unsent, so the next evaluation or retry sends them. */
-  async #post(rule: AlertingRule, due: readonly Alert[], slotMs: number, signal: AbortSignal): Promise<void> {
+  async #post(
+    rule: AlertingRule,
+    due: readonly Alert[],
+    sentAtMs: number | undefined,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { shared, clock, onRefusal, metrics, log } = this.#deps;
     const { config, options, key } = this.#group;
     const [consumer, { evaluatedResults }] = [config.confinement?.consumer ?? rule.name, rule.status];
     if (due.length === 0 || shared.isSuspended) return;
     // Relative to now: after a stalled evaluation, an end relative to the slot may be past and resolve the alert.
-    const earliestEndMs = shared.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
+    const failoverEndMs = shared.lifetimeMinMs ? clock.nowMs() + shared.lifetimeMinMs : 0;
+    const earliestEndMs = Math.max(failoverEndMs, this.#overrunEndMs);
     const hasEnded = (): boolean => signal.aborted || hasHalved(rule, evaluatedResults);
     const toPosted = posterOf(rule.config.expr, options.outgoing);
     try {
@@ -82,7 +129,7 @@ export class AlertSender {
         });
         const refused = posted.length > 0 ? await this.#deps.sendAlerts(posted) : 0;
         if (refused) onRefusal('alerts', consumer, refused, hasEnded);
-        for (const alert of alerts) alert.lastSentAtMs = slotMs;
+        if (sentAtMs !== undefined) for (const alert of alerts) alert.lastSentAtMs = sentAtMs;
       }
     } catch (error) {
       this.unsent.add(rule);

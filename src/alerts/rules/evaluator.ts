@@ -29,7 +29,7 @@ type Deps = Omit<RuleGroupDeps, 'sendAlerts' | 'shared' | 'onRefusal' | 'reportG
 /** The other parts of the group. */
 interface Parts {
   readonly recovery: Pick<AlertRecovery, 'prepare'>;
-  readonly sender: Pick<AlertSender, 'send' | 'renew'>;
+  readonly sender: Pick<AlertSender, 'send' | 'renew' | 'letExpire'>;
   readonly large: LargeRules;
   readonly gaps: StepGaps;
 }
@@ -219,7 +219,8 @@ export class Evaluator {
     } catch (error) {
       run.durationMs = clock.monotonicMs() - startMs;
       this.#failed(run, error, step);
-      if (!(rule instanceof AlertingRule) || isRuleFault(error)) return;
+      if (!(rule instanceof AlertingRule)) return;
+      if (isRuleFault(error)) return this.#parts.sender.letExpire(rule);
       if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
       this.#parts.sender.renew(rule, step);
     }

@@ -1,6 +1,6 @@
 /**
  * A rule group's life on one node: its slots, steps of the clock, reloads and metrics. The rules themselves run in
- * evaluator.ts. A group has no timer of its own: the caller gets the next slot and calls `evaluate`.
+ * evaluator.ts. A group does not schedule itself: the caller gets the next slot and calls `evaluate`.
  */
 import { predecessors } from '../../lib/base/index.ts';
 import { shiftAlert } from './alert.ts';
@@ -144,7 +144,11 @@ export class RuleGroup {
   }
 
   /** Evaluates all rules for `slotMs`. A rule's failure is recorded in its health. Rejects only when aborted. */
-  async evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
+  evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
+    return this.#sender.renewDuring(this.alertingRules, () => this.#evaluate(slotMs, signal));
+  }
+
+  async #evaluate(slotMs: number, signal: AbortSignal): Promise<void> {
     // The state came from a node, or an earlier run, whose clock was ahead.
     if (this.#lastSlotMs !== undefined && slotMs < this.#lastSlotMs)
       this.clockStepped(slotMs - this.schedule.intervalMs - this.#lastSlotMs);
