@@ -40,6 +40,8 @@ const collectionSpacing = 20;
  * for margins.
  */
 const garbageShare = 1 / 2;
+/** In the last margin, half a margin in each of two threads would take the node past its limit. */
+const lastMarginGarbageShare = 1 / 4;
 /**
  * A larger heap is collected in the background, because a full stop would block the thread for too long. The thread keeps
  * allocating meanwhile, so a node that is over 88% full accepts a longer stop.
@@ -55,11 +57,13 @@ const backgroundCollectionMs = 1_500;
  * margin.
  */
 const trimmedShare = 1 / 8;
+
 /**
- * `usedBytes` counts up to this many margins of the queries' memory as free, so that queries do not cause new series to
- * be refused. If it counted more, the node could reach its limit before the queries have stopped.
+ * How much of the memory that queries still hold counts as free for other work. That is two margins up to 92% of the limit, and
+ * nothing from 96% on. Otherwise series, targets and caches could take the node to its limit before the queries have ended.
  */
-const lentMarginsMax = 2;
+const lendableBytes = (use: MemoryUse): number =>
+  2 * Math.max(0, Math.min(marginBytes(use.limitBytes), roomFor('essential', use)));
 
 interface ProcessMemory {
   usedBytes(): number;
@@ -212,7 +216,7 @@ export class MemoryAccount implements MemoryUse {
   /** The memory in use, without that of queries. It comes from a recent reading, which is cheap enough for the write path. */
   get usedBytes(): number {
     const { usedBytes, queryBytes } = this.#recentReading();
-    return usedBytes - Math.min(queryBytes, lentMarginsMax * marginBytes(this.limitBytes));
+    return usedBytes - Math.min(queryBytes, lendableBytes({ limitBytes: this.limitBytes, usedBytes }));
   }
 
   /** Whether rules or new series need the memory that queries hold. */
@@ -334,7 +338,8 @@ export class MemoryAccount implements MemoryUse {
     const threadBytes = this.#process.threadBytes();
     this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
     const grownBytes = threadBytes - this.#collected.threadBytes;
-    const hasLittleGarbage = grownBytes < garbageShare * marginBytes(this.limitBytes);
+    const share = this.#room('essential') > 0 ? garbageShare : lastMarginGarbageShare;
+    const hasLittleGarbage = grownBytes < share * marginBytes(this.limitBytes);
     if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
     this.slack.dropCaches?.();
     const isBegun = this.#process.collect(this.#room('growth') <= 0) === 'begun';

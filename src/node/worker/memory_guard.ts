@@ -13,7 +13,7 @@ import {
 import { labelCache } from '../../lib/model/index.ts';
 import type { NodeMemory } from '../../lib/promql/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
-import { SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
+import { headSeriesBytes, SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
 import { bodyMemory, type MemoryAccount, type MemorySettings, memoryAccount } from '../memory_account.ts';
 
 interface MemoryGuard {
@@ -23,9 +23,6 @@ interface MemoryGuard {
   readonly memory?: MemoryAccount;
   readonly reserve?: SeriesReserve;
 }
-
-/** What an ordinary series takes in the head. */
-const seriesBytes = 600;
 
 export function guardMemory(
   workerIndex: number,
@@ -47,7 +44,7 @@ export function guardMemory(
     clock,
     // The reserve is one margin: from 88% of the limit, where rationing begins, to 92%.
     get series(): number {
-      return Math.ceil(marginBytes(memory.limitBytes) / seriesBytes / layout.workers);
+      return Math.ceil(marginBytes(memory.limitBytes) / headSeriesBytes / layout.workers);
     },
     memory,
     isFollowerLow: () => view.state.isFollowerMemoryLow === true,

@@ -101,7 +101,7 @@ export {
   RefusedSeries,
   SeriesQuotas,
 } from './shard/write/series_quotas.ts';
-export { SeriesReserve, seriesWeight } from './shard/write/series_reserve.ts';
+export { headSeriesBytes, SeriesReserve, seriesWeight } from './shard/write/series_reserve.ts';
 export {
   type AppendOutcome,
   countVerdict,

@@ -388,6 +388,14 @@ export class HeadStore {
     return this.#index.table.get(shard, Cell.outOfOrder);
   }
 
+  /** Whether those samples take more than `bytes` in all shards together, and this shard has at least an average share of them. */
+  leadsOutOfOrderBeyond(shard: number, bytes: number): boolean {
+    const { table } = this.#index;
+    const sizes = Array.from(table.shards(), (one) => table.outOfOrderBytes(one)).filter((size) => size > 0);
+    const total = sizes.reduce((sum, size) => sum + size, 0);
+    return total > bytes && table.outOfOrderBytes(shard) * sizes.length >= total;
+  }
+
   /**
    * Series with samples in `[fromMs, toMs]` at or above the floor, sorted by labels. With `newestAt` samples that are not the
    * newest at any of its instants may be left out. The columns are cut from `memory`, if there is any.

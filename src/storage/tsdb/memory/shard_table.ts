@@ -31,6 +31,8 @@ const shardsMin = 16;
 /** After more changes than a sixteenth of a shard's series, matching anew costs no more than applying them. */
 const recentChangesMin = 64;
 const recentChangesMax = 8192;
+/** An `OutOfOrderSamples` has three typed arrays, which grow by doubling. */
+const outOfOrderBytes = { series: 800, sample: 36 } as const;
 
 export class ShardState {
   readonly slots: SlotList = new SlotList();
@@ -91,6 +93,17 @@ export class ShardTable {
 
   find(shard: number): ShardState | undefined {
     return this.#states.get(shard);
+  }
+
+  shards(): Iterable<number> {
+    return this.#states.keys();
+  }
+
+  /** An estimate of the memory that the shard's samples below the floor take. */
+  outOfOrderBytes(shard: number): number {
+    const samples = this.get(shard, Cell.outOfOrder);
+    const series = Math.min(samples, this.find(shard)?.outOfOrder.size ?? 0);
+    return series * outOfOrderBytes.series + samples * outOfOrderBytes.sample;
   }
 
   /** The shard's state, made if need be. */

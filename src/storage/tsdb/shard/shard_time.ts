@@ -42,6 +42,11 @@ const endedShareMinAtEase = 1 / 2;
 
 /** While memory is low, known series are flushed early too, once the head spans this time. */
 const crowdedSpanMs = 3 * endedMs;
+/**
+ * After an early flush, the samples of a sender that lags are out of order, and take up to 100 times their usual memory. While
+ * memory is low, they are flushed when they fill the first of these shares of the series reserve. At the second, appends wait.
+ */
+const outOfOrderShare = { flushed: 1 / 4, overfull: 1 / 2 } as const;
 
 export class ShardTime {
   readonly #shard: number;
@@ -150,8 +155,18 @@ export class ShardTime {
       (floorMs > nowMs || this.#checkMemoryLow() ? outOfOrderFlushCountAhead : outOfOrderFlushCount)
     )
       return true;
+    if (this.#outOfOrderExceeds(outOfOrderShare.flushed)) return true;
     const dueMs = this.dueMs(nowMs);
     return dueMs > floorMs && head.minTimeMs(this.#shard) < dueMs;
+  }
+
+  #outOfOrderExceeds(share: number): boolean {
+    const { head, reserve } = this.#deps;
+    return (
+      head.outOfOrderCount(this.#shard) > 0 &&
+      reserve?.checkMemoryLow() === true &&
+      head.leadsOutOfOrderBeyond(this.#shard, share * reserve.bytes)
+    );
   }
 
   #checkMemoryLow(): boolean {
@@ -192,7 +207,7 @@ export class ShardTime {
   isOverfull(): boolean {
     const { head } = this.#deps;
     if (head.outOfOrderCount(this.#shard) > outOfOrderFlushCount * 4) return true;
-    return this.#openBlocks() > openBlocksMax;
+    return this.#openBlocks() > openBlocksMax || this.#outOfOrderExceeds(outOfOrderShare.overfull);
   }
 
   /** Grows with the backlog of flushing, so that senders slow down evenly and the head does not get overfull. */

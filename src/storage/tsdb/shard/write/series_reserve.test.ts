@@ -126,6 +126,21 @@ test('with the reserve used up, report series, rule results and replicated serie
   assert.equal((await world.write(3000, pod, { bypassOutOfOrder: true })).appended, 3000);
 });
 
+test('the reserve ends at 94% of the limit, except for rule results and the memory of series that have left', async (context) => {
+  const world = await World.open(context);
+  const ofJobs =
+    (prefix: string): LabelsAt =>
+    (i) => ({ __name__: 'm', job: `${prefix}${i}` });
+  world.memory.usedBytes = 93;
+  assert.equal((await world.write(5000, requests)).appended, 57, 'an eighth of half the reserve');
+  world.memory.usedBytes = 94;
+  assert.equal((await world.write(10, ofJobs('a'))).appended, 0);
+  assert.equal((await world.write(50, (i) => ({ __name__: 'r', i: `${i}` }), { isRuleResult })).appended, 50);
+  world.reserve.setOwned(0, true);
+  for (let i = 0; i < 20; i++) world.reserve.release(0, Labels.fromRecord(requests(i)));
+  assert.equal((await world.write(100, ofJobs('b'))).appended, 20);
+});
+
 test('a late scrape is merged into known series, and its new ones are refused like any others', async (context) => {
   const world = await World.open(context);
   await world.write(5000, requests);
@@ -386,6 +401,28 @@ test('near the limit the samples of known series are flushed early, and the seri
     assert.ok(world.clock.nowMs() - world.shard.stats().headMinTimeMs <= 15 * minuteMs);
   }
   assert.equal(await sampleCount(world, ofShop), 4_000);
+});
+
+test('near the limit, the samples of a sender that lags behind an early flush do not pile up', async (context) => {
+  const world = await World.open(context);
+  world.isMemoryLow = false;
+  world.clock.advance(60 * minuteMs);
+  await world.write(400, requests, {}, 30 * minuteMs);
+  await world.write(1, pod);
+  world.isMemoryLow = true;
+  await world.directory.maintain();
+  await world.write(1, pod);
+  const lagging =
+    (round: number): LabelsAt =>
+    (i) =>
+      requests(400 * round + i);
+  for (let round = 0; round < 5; round++) {
+    const { appended } = await world.write(400, lagging(round), { isReplica: true }, 29 * minuteMs);
+    assert.equal(appended, 400);
+    // Each round takes over half of the reserve. The head holds one that is being flushed, and one more.
+    assert.ok(world.shard.stats().series <= 801, `round ${round}`);
+  }
+  assert.equal(await sampleCount(world, ofShop), 2_400);
 });
 
 test('a replay near the limit empties the head, loses nothing, and still accepts a sender that lags', async (context) => {

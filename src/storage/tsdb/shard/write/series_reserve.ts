@@ -5,9 +5,16 @@
  * against it, so churn is not growth. Nothing is counted while there is enough memory.
  *
  * The reserve is counted in series because resident memory includes the scrape of the exploding target, and does not fall
- * when series leave: the head reuses their memory.
+ * when series leave: the head reuses their memory. But targets, caches and bodies may have taken the reserve's memory, so
+ * the reserve also shrinks to nothing between 92 and 94% of the limit.
  */
-import { type Clock, type MemoryUse, reclaimRoomFor } from '../../../../lib/base/index.ts';
+import {
+  type Clock,
+  type MemoryUse,
+  marginBytes,
+  reclaimRoomFor,
+  roomFor,
+} from '../../../../lib/base/index.ts';
 import { type Labels, metricNameLabel } from '../../../../lib/model/index.ts';
 import { slotsMax } from '../../memory/postings.ts';
 import { NewValues } from './new_values.ts';
@@ -36,6 +43,9 @@ export interface SeriesRequest {
   /** How many more series the store's head can number. */
   readonly freeSlots: number;
 }
+
+/** What an ordinary series takes in the head. */
+export const headSeriesBytes = 600;
 
 /** With 8,000 series left in the reserve, a job is refused once it has grown by 8,000, and one of its metrics at 1,000. */
 const metricShare = 1 / 8;
@@ -75,6 +85,8 @@ export class SeriesReserve {
   readonly #owned = new Set<number>();
   /** Negative when more series have left than were added. */
   #used = 0;
+  /** The series that have left the head, and whose memory no new series has taken yet. */
+  #reusable = 0;
   /** When there last was pressure; undefined while nothing is counted. */
   #pressedMs: number | undefined;
   #refused: { readonly refusal: Refusal; readonly atMs: number } | undefined;
@@ -85,6 +97,10 @@ export class SeriesReserve {
 
   get memory(): MemoryUse {
     return this.#options.memory;
+  }
+
+  get bytes(): number {
+    return this.#options.series * headSeriesBytes;
   }
 
   /** Whether new series are rationed. May free this thread's caches and garbage first. */
@@ -118,6 +134,7 @@ export class SeriesReserve {
     if (this.#pressedMs !== undefined && clock.monotonicMs() - this.#pressedMs > calmMs) {
       this.#pressedMs = undefined;
       this.#used = 0;
+      this.#reusable = 0;
       this.#jobs.clear();
       this.#rules.clear();
     }
@@ -132,6 +149,7 @@ export class SeriesReserve {
     const isForFollower = isFollowerLow?.() === true && !this.checkMemoryLow();
     const free = Math.min(
       series * (isForFollower ? followerShare : 1) - this.#used,
+      this.#seriesThatFit(),
       freeSlots - freeSlotsKept,
     );
     const cause = isRuleResult ? this.#takeForRule(labels, free) : this.#takeForJob(labels, metric, free);
@@ -143,6 +161,14 @@ export class SeriesReserve {
     const refusal = (): string => `new series refused because ${limit}: ${cause()}`;
     this.#refused = { refusal, atMs: this.#pressedMs ?? 0 };
     return refusal;
+  }
+
+  /** Rules stop at 96%, so new series must leave them half a margin. */
+  #seriesThatFit(): number {
+    const { series, memory } = this.#options;
+    const roomBytes = roomFor('series', memory);
+    if (roomBytes >= 0) return Number.POSITIVE_INFINITY;
+    return this.#reusable + series * Math.max(0, 1 + (2 * roomBytes) / marginBytes(memory.limitBytes));
   }
 
   #takeForRule(labels: Labels, free: number): Refusal | undefined {
@@ -175,6 +201,7 @@ export class SeriesReserve {
     job.metrics.set(name, metric);
     const weight = seriesWeight(labels);
     this.#used += weight;
+    this.#reusable = Math.max(0, this.#reusable - weight);
     job.growth += weight;
     metric.growth += weight;
     if (metric.growth > job.largest.growth) job.largest = { metric: name, growth: metric.growth };
@@ -188,6 +215,7 @@ export class SeriesReserve {
     const weight = seriesWeight(labels);
     if (shrink(this.#rules, ruleOf(labels), weight)) return;
     this.#used -= weight;
+    this.#reusable += weight;
     const jobName = labels.get('job') ?? '';
     const job = this.#jobs.get(jobName);
     if (job === undefined || !shrink(job.metrics, name, weight)) return;
