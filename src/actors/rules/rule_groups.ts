@@ -4,6 +4,7 @@ import {
   alertsForStateMetric,
   alertsMetric,
   createRuleMetrics,
+  endedOnPrometheus,
   familyOf,
   type GroupListing,
   isRenewing,
@@ -213,7 +214,7 @@ export class RuleGroups {
       shared,
       clock,
       log,
-      reportGap: (gap) => reportGap?.(gap),
+      reportGap: (gap) => (endedOnPrometheus(gap, slot.options.takenOver) ? undefined : reportGap?.(gap)),
       metrics: this.#metrics,
       stepInputs: {
         plannedReads: (expr, timeMs) => sources.plannedReads(expr, timeMs),

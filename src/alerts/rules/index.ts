@@ -74,7 +74,7 @@ export {
 export { type Retention, shortRetention, sloWindowOf } from './slo/slo_retention.ts';
 export { sloGroupNames, sloSelector } from './slo/slo_rules.ts';
 export type { PlannedRead, StepInputs } from './step_inputs.ts';
-export { isRenewing } from './taken_over.ts';
+export { endedOnPrometheus, isRenewing } from './taken_over.ts';
 export { checkRuleTemplate } from './template_check.ts';
 export type {
   AlertSink,

@@ -35,3 +35,12 @@ export function renewCopiedAlerts(rule: AlertingRule, takenOver: TakenOver | und
     alert.isRestored = false;
   }
 }
+
+/**
+ * A restart of Prometheus ends a recorded series without a staleness marker, which looks like missed steps. But
+ * Prometheus ran until a complete takeover, so the cluster has missed no step that began before it.
+ */
+export const endedOnPrometheus = (
+  { fromMs }: { readonly fromMs: number },
+  takenOver: TakenOver | undefined,
+): boolean => takenOver?.lacksInputs === false && fromMs < takenOver.atMs;
