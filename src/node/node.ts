@@ -207,7 +207,7 @@ export class TorchringNode {
     for (const feature of featuresWithoutEffect(flags.enableFeatures)) {
       log.warn({ feature }, 'This feature flag has no effect');
     }
-    const takeover = await takeoverAccess(this.#api);
+    const takeover = await takeoverAccess(this.#api, this.#stores.existedAtStart);
     if (takeover === undefined && hasPrometheusData(flags.storagePath)) {
       log.warn(
         { path: flags.storagePath },

@@ -6,11 +6,12 @@ import type { TakeoverAccess } from '../wiring/takeover.ts';
 import { transferBackend } from './transfer_backend.ts';
 
 /** Undefined without `--take-over`. Rejects if the file of `--take-over.config.file` is invalid. */
-export async function takeoverAccess(node: NodeApi): Promise<TakeoverAccess | undefined> {
+export async function takeoverAccess(node: NodeApi, hasStores: boolean): Promise<TakeoverAccess | undefined> {
   const { flags, clock } = node;
   if (flags.takeOverUrls.length === 0) return undefined;
   const transfer = transferBackend(node);
   return {
+    hasStores,
     servers: await openServers(flags.takeOverConfigFile, clock, version),
     transfer: (request) => transfer(request, () => undefined),
   };

@@ -23,6 +23,7 @@ import type { ClusterContext } from './context.ts';
 /** What only a real node with the flag has. */
 export interface TakeoverAccess {
   readonly servers: Servers;
+  readonly hasStores: boolean;
   /** The backend of the bulk transfer route. */
   readonly transfer: (request: Uint8Array) => Promise<Uint8Array>;
 }
@@ -76,7 +77,7 @@ function ownConfig(
 
 export function wireTakeover(
   context: ClusterContext,
-  { servers, transfer }: TakeoverAccess,
+  { servers, transfer, hasStores }: TakeoverAccess,
   { applier, capacity, gaps, endpoints }: Parts,
 ): Takeover {
   const { cluster, calls, entrances, flags, settings, clock, log } = context;
@@ -117,6 +118,7 @@ export function wireTakeover(
     ...deps,
     urls: [...new Set(flags.takeOverUrls)],
     probe: servers.probe,
+    hasStores,
     inherited:
       modifiedMs === undefined ? undefined : new InheritedDirectory(flags.storagePath, modifiedMs, deps),
     onChange: () => applier.followTakeover(takeover),

@@ -8,7 +8,14 @@ import type { TakeoverView } from '../../server/api/index.ts';
 import type { ImportDeps } from './deps.ts';
 import { Importer } from './importer.ts';
 import type { InheritedDirectory } from './inherited_directory.ts';
-import { activeOn, eventsOf, isCutOff, type NodeView, type Observation } from './machine/observations.ts';
+import {
+  activeOn,
+  eventsOf,
+  isCutOff,
+  keepsRunning,
+  type NodeView,
+  type Observation,
+} from './machine/observations.ts';
 import { type Holder, heartbeatMs, isSameHolder, silenceMaxMs, type TakeoverState } from './machine/state.ts';
 import { takeoverProblems, takeoverView } from './view.ts';
 
@@ -24,6 +31,8 @@ export interface TakeoverDeps extends ImportDeps {
   readonly urls: readonly string[];
   /** Resolves with the program that responds at the URL. */
   readonly probe: (url: string, signal: AbortSignal) => Promise<'prometheus' | 'torchring'>;
+  /** The node has the stores of an earlier run. */
+  readonly hasStores: boolean;
   readonly inherited: InheritedDirectory | undefined;
   /** Called when `isWaiting` or `active` has changed. */
   readonly onChange: () => void;
@@ -41,11 +50,14 @@ export class Takeover {
   #joinedMs = Number.POSITIVE_INFINITY;
   #importer: { readonly beganMs: number; readonly work: Importer } | undefined;
   #hasBeenInSync = false;
+  /** The cluster existed before this process. */
+  #wasRunning: boolean;
 
   constructor(deps: TakeoverDeps) {
     const { cluster, clock, log, urls } = deps;
     this.#deps = deps;
     this.#startedMs = clock.monotonicMs();
+    this.#wasRunning = deps.hasStores && cluster.raft.group() !== undefined;
     this.#observations = new Map(urls.map((url) => [url, { url, heardMs: Math.floor(clock.nowMs()) }]));
     const failed = (error: unknown): void =>
       log.debug({ err: errorText(error) }, 'Failed to advance the takeover; retrying');
@@ -76,7 +88,7 @@ export class Takeover {
   /** What `/-/in-sync` waits for. Once it has succeeded, nothing here takes the node out of a load balancer again. */
   pendingSync(): string | undefined {
     if (this.#deps.isShadow) return 'the removal of --shadow, because the takeover sends nothing until then';
-    this.#hasBeenInSync ||= !this.isWaiting;
+    this.#hasBeenInSync ||= this.active !== undefined || this.#isUpgrading;
     return this.#hasBeenInSync ? undefined : 'the takeover';
   }
 
@@ -142,14 +154,17 @@ export class Takeover {
   }
 
   #decide(): void {
-    const { store, clock, log, onChange } = this.#deps;
+    const { cluster, store, clock, log, onChange } = this.#deps;
+    const members = cluster.members.committed();
+    this.#wasRunning ||= members.length > 0 && members.every(({ id }) => id !== cluster.nodeId);
     const view = this.#nodeView();
     const isAsking =
       clock.monotonicMs() - this.#startedMs < firstProbeMsMax && view.observations.some(({ last }) => !last);
     const found = isAsking ? undefined : activeOn(store.state, view);
     // A node that goes ahead without a quorum keeps the time at which it first did.
     const active = found && found !== store.state?.active ? (this.active ?? found) : found;
-    const isWaiting = active === undefined && !this.#isUpgrading;
+    const runsAnyway = this.#isUpgrading || (!isAsking && keepsRunning(store.state, view, this.#wasRunning));
+    const isWaiting = active === undefined && !runsAnyway;
     if (isWaiting === this.isWaiting && active?.sinceMs === this.active?.sinceMs) return;
     if (active !== undefined) log.info({ cause: active.cause }, 'The cluster has taken over from Prometheus');
     [this.isWaiting, this.active] = [isWaiting, active];
@@ -167,7 +182,14 @@ export class Takeover {
     const from = store.state?.importer;
     if (isCutOff(store.state, view)) await store.apply({ type: 'resigned', from: self });
     else if (mayImport && !this.#isRunning(from))
-      await store.apply({ type: 'claimed', holder: self, from, urls, nowMs: Math.floor(clock.nowMs()) });
+      await store.apply({
+        type: 'claimed',
+        holder: self,
+        from,
+        urls,
+        wasRunning: this.#wasRunning,
+        nowMs: Math.floor(clock.nowMs()),
+      });
     if (signal.aborted) return;
     this.#followRole(self);
     if (mayImport) await this.#readDirectory(self, signal);

@@ -43,3 +43,18 @@ export function isCutOff(state: TakeoverState | undefined, { observations }: Nod
     return seenMs !== undefined && seenMs - heardMs > 2 * heartbeatMs;
   });
 }
+
+/**
+ * A cluster that ran before it had the flag keeps its rules until a Prometheus responds, so that a wrong URL does not stop
+ * its pages. `wasRunning` is this node's own knowledge, which counts until the takeover has begun.
+ */
+export function keepsRunning(
+  state: TakeoverState | undefined,
+  { observations }: NodeView,
+  wasRunning: boolean,
+): boolean {
+  const hasResponded =
+    observations.some(({ last }) => last === 'prometheus') ||
+    state?.sources.some(({ seenMs }) => seenMs !== undefined);
+  return (state === undefined ? wasRunning : state.wasRunning === true) && !hasResponded;
+}

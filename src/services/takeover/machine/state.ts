@@ -58,6 +58,8 @@ export interface TakeoverState {
   readonly sources: readonly Source[];
   /** Set once the cluster evaluates rules and sends. */
   readonly active?: { readonly sinceMs: number; readonly cause: Cause } | undefined;
+  /** The cluster ran before it had the flag, so it may be the only one that pages. */
+  readonly wasRunning?: boolean | undefined;
   /** Imports from the servers. */
   readonly importer?: Holder | undefined;
   /** Imports from the directory that it has inherited. Two at a time would double the samples of a pair. */
@@ -90,6 +92,7 @@ export type TakeoverEvent =
       readonly holder: Holder;
       readonly from: Holder | undefined;
       readonly urls: readonly string[];
+      readonly wasRunning?: boolean;
       readonly nowMs: number;
     }
   | { readonly type: 'resigned'; readonly from: Holder }
@@ -130,7 +133,7 @@ export function next(state: TakeoverState | undefined, event: TakeoverEvent): Ta
 
 function claimed(
   state: TakeoverState | undefined,
-  { holder, from, urls, nowMs }: Extract<TakeoverEvent, { type: 'claimed' }>,
+  { holder, from, urls, nowMs, wasRunning }: Extract<TakeoverEvent, { type: 'claimed' }>,
 ): TakeoverState | undefined {
   if (!isSameHolder(state?.importer, from)) return state;
   const sources = urls.map(
@@ -141,7 +144,7 @@ function claimed(
         followedMs: nowMs,
       },
   );
-  const initial = { beganMs: nowMs, directories: {}, scrapedJobs: [], report: { obstacles: [] } };
+  const initial = { beganMs: nowMs, wasRunning, directories: {}, scrapedJobs: [], report: { obstacles: [] } };
   return { ...(state ?? initial), sources, importer: holder };
 }
 

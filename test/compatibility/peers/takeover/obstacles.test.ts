@@ -10,9 +10,9 @@ import { torchring } from '../../../e2e/import/command.ts';
 import { query } from '../../../harness/api.ts';
 import { Server } from '../../../harness/child.ts';
 import type { TestNode } from '../../../harness/node.ts';
-import { startNode, testDirectory } from '../../../harness/nodes.ts';
+import { startNode, TestNodes, testDirectory } from '../../../harness/nodes.ts';
 import { skipWithoutPeers as skip } from '../programs.ts';
-import { isInSync, Switch } from './switch.ts';
+import { alertsOf, isInSync, Switch } from './switch.ts';
 
 async function waitsFor(node: TestNode, ...causes: RegExp[]): Promise<void> {
   await node.waitFor(`waits for ${causes}`, async () => {
@@ -119,4 +119,26 @@ test('two shards behind passwords are both imported', { skip }, async (context) 
   const { data, warnings } = await query(node.url, '{__name__=~"of_shard_."}[5m]');
   assert.equal(warnings, undefined);
   assert.deepEqual(data.result.map(({ metric }) => metric['__name__']).sort(), ['of_shard_0', 'of_shard_1']);
+});
+
+test('a wrong URL stops the rules of a new cluster, but not those of one that ran before', async (context) => {
+  const nodes = new TestNodes(context);
+  nodes.file('prometheus.yml', 'rule_files: [rules.yml]');
+  nodes.file('rules.yml', 'groups: [{name: g, interval: 1s, rules: [{alert: A, expr: vector(1)}]}]');
+  const flags = [`--take-over=http://127.0.0.1:${(await freePorts(1))[0]}`];
+  const [before, fresh] = await Promise.all([
+    nodes.start({ name: 'old' }),
+    nodes.start({ name: 'new', flags }),
+  ]);
+  await before.waitFor('fires', async () => 'A' in (await alertsOf(before)));
+  await waitsFor(fresh, /has never responded/);
+  await Promise.all([before.stop(), fresh.stop()]);
+  const [old] = await Promise.all([
+    nodes.add({ name: 'old', flags }, before.ports).restart(),
+    fresh.restart(),
+  ]);
+  for (const node of [old, fresh]) await waitsFor(node, /has never responded/);
+  const evaluated = `timestamp(ALERTS) > ${Date.now() / 1000}`;
+  await old.waitFor('evaluates', async () => (await query(old.url, evaluated)).data.result.length > 0);
+  assert.deepEqual(await alertsOf(fresh), {});
 });

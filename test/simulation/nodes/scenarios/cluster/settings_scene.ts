@@ -17,6 +17,7 @@ const otherValues: Record<string, string> = {
   'storage.bucket.delete-delay': '1d',
   'storage.tsdb.retention.time': '1h',
   'enable-feature': 'promql-experimental-functions',
+  'take-over': 'http://prometheus.invalid:9090',
   'operator.selector': 'a=b',
   'operator.namespace-selector': 'a=b',
   'operator.dashboard-selector': 'a=b',
