@@ -177,15 +177,46 @@ export function checkBannedCalls(files: readonly SourceFile[]): Finding[] {
   return findings;
 }
 
-/** Long files and functions, which may have more than one job. They are reported, and do not fail the check. */
-export function reportLengths(files: readonly SourceFile[]): Finding[] {
+/** Long files, which may have more than one job. They are reported, and do not fail the check. */
+export function reportLongFiles(files: readonly SourceFile[]): Finding[] {
+  return files
+    .filter(({ path, lines }) => !isTest(path) && !isGenerated(path) && lines > longFileLines)
+    .map(({ path, lines }) => ({ path, line: 1, message: `the file has ${lines} lines` }));
+}
+
+/**
+ * No function is longer than `longFunctionLines`, except those in `listed`, which maps "path name" to a number of lines.
+ * An entry must have the function's exact length, so that a function which was shortened cannot grow back.
+ */
+export function checkLongFunctions(
+  files: readonly SourceFile[],
+  listed: Readonly<Record<string, number>>,
+): Finding[] {
+  const listPath = 'test/tidy/long_functions.ts';
+  const unused = new Map(Object.entries(listed));
   const findings: Finding[] = [];
-  for (const { path, lines, functions } of files) {
+  for (const { path, functions } of files) {
     if (isTest(path) || isGenerated(path)) continue;
-    if (lines > longFileLines) findings.push({ path, line: 1, message: `the file has ${lines} lines` });
-    for (const { name, line, lines } of functions)
-      if (lines > longFunctionLines) findings.push({ path, line, message: `${name} has ${lines} lines` });
+    for (const { name, line, lines } of functions) {
+      if (lines <= longFunctionLines) continue;
+      const allowed = unused.get(`${path} ${name}`);
+      // An entry covers one function, even if the file has several with that name.
+      unused.delete(`${path} ${name}`);
+      const linesMax = allowed ?? longFunctionLines;
+      if (lines === linesMax) continue;
+      const advice =
+        lines > linesMax
+          ? `but may have at most ${linesMax}; move some of it into another function`
+          : `down from ${linesMax}; lower its entry in ${listPath}`;
+      findings.push({ path, line, message: `${name} has ${lines} lines, ${advice}` });
+    }
   }
+  for (const key of unused.keys())
+    findings.push({
+      path: listPath,
+      line: 1,
+      message: `${key} is gone or no longer too long; remove its entry`,
+    });
   return findings;
 }
 

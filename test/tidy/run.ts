@@ -1,6 +1,7 @@
 /** `node test/tidy/run.ts`: holds the tree against the rules; one line per finding, exit code 1 if there is any. */
 
 import { fileURLToPath } from 'node:url';
+import { longFunctions } from './long_functions.ts';
 import { inherentCycles } from './modules.ts';
 import {
   checkArrows,
@@ -10,8 +11,9 @@ import {
   checkHeavyImports,
   checkIndexes,
   checkLayers,
+  checkLongFunctions,
   type Finding,
-  reportLengths,
+  reportLongFiles,
 } from './rules.ts';
 import { readSources } from './source.ts';
 
@@ -34,8 +36,9 @@ const findings: Finding[] = [
   ...checkHeavyImports(files),
   ...checkIndexes(files),
   ...checkDeadFiles(files, entries),
+  ...checkLongFunctions(product, longFunctions),
 ];
-for (const { path, line, message } of reportLengths(product))
+for (const { path, line, message } of reportLongFiles(product))
   process.stdout.write(`note: ${path}:${line}: ${message}\n`);
 for (const { path, line, message } of findings) process.stdout.write(`${path}:${line}: ${message}\n`);
 process.stdout.write(`tidy: ${files.length} files, ${findings.length} findings\n`);

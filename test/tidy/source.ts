@@ -1,7 +1,7 @@
 /** Reads the tree's TypeScript files and what tidy needs of them: imports, functions' lengths, calls. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { type Expression, parseSync, Visitor } from 'oxc-parser';
+import { type Expression, type Node, parseSync, Visitor } from 'oxc-parser';
 
 export interface ImportOf {
   readonly specifier: string;
@@ -12,6 +12,7 @@ export interface ImportOf {
 }
 
 export interface FunctionOf {
+  /** Its own name, or that of the method, property or variable that it defines. `anonymous` for a callback. */
   readonly name: string;
   readonly line: number;
   readonly lines: number;
@@ -72,7 +73,13 @@ export function parseSource(path: string, text: string): SourceFile {
     const target = relative ? posix.join(posix.dirname(path), specifier) : undefined;
     imports.push({ specifier, target, typeOnly, line: lineOf(offset) });
   };
-  const addFunction = (name: string, node: Positioned): void => {
+  // The visitor reaches a method, property or variable before the function that is its value.
+  const names = new Map<Positioned | null, string>();
+  const noteName = (key: Node, value: Positioned | null): void => {
+    names.set(value, text.slice(key.start, key.end));
+  };
+  const addFunction = (ownName: string | undefined, node: Positioned): void => {
+    const name = ownName ?? names.get(node) ?? 'anonymous';
     const line = lineOf(node.start);
     functions.push({ name, line, lines: lineOf(node.end) - line + 1 });
   };
@@ -88,9 +95,15 @@ export function parseSource(path: string, text: string): SourceFile {
         addImport(node.source.value, false, node.start);
       }
     },
+    MethodDefinition: (node) => noteName(node.key, node.value),
+    PropertyDefinition: (node) => noteName(node.key, node.value),
+    Property: (node) => noteName(node.key, node.value),
+    VariableDeclarator: ({ id, init }) => {
+      if (id.type === 'Identifier') names.set(init, id.name);
+    },
     FunctionDeclaration: (node) => addFunction(node.id?.name ?? 'default', node),
-    FunctionExpression: (node) => addFunction(node.id?.name ?? 'function', node),
-    ArrowFunctionExpression: (node) => addFunction('arrow', node),
+    FunctionExpression: (node) => addFunction(node.id?.name, node),
+    ArrowFunctionExpression: (node) => addFunction(undefined, node),
     CallExpression: (node) => calls.push({ name: calleeName(node.callee), line: lineOf(node.start) }),
     NewExpression: (node) => {
       const bare = node.arguments.length === 0 ? '()' : '';

@@ -8,7 +8,8 @@ import {
   checkHeavyImports,
   checkIndexes,
   checkLayers,
-  reportLengths,
+  checkLongFunctions,
+  reportLongFiles,
 } from './rules.ts';
 import { parseSource } from './source.ts';
 
@@ -89,12 +90,46 @@ test('I/O in a pure folder is found', () => {
   assert.match(messages(checkBannedCalls([file]))[0] ?? '', /pure folder/);
 });
 
-test('long functions and files are reported', () => {
-  const body = 'x();\n'.repeat(80);
-  const file = parseSource('src/lib/model/x.ts', `export function long(x: () => void): void {\n${body}}\n`);
-  assert.deepEqual(messages(reportLengths([file])), ['long has 82 lines']);
+const longPath = 'src/lib/model/x.ts';
+const bodyOf = (lines: number): string => `{\n${'x();\n'.repeat(lines - 2)}}`;
+const lengthFindings = (text: string, listed: Record<string, number> = {}, path = longPath): string =>
+  messages(checkLongFunctions([parseSource(path, text)], listed)).join('\n');
+
+test('a new function of over 70 lines is found, except in a test', () => {
+  assert.equal(lengthFindings(`function f() ${bodyOf(70)}`), '');
+  assert.match(lengthFindings(`function f() ${bodyOf(71)}`), /^f has 71 lines, but may have at most 70/);
+  assert.equal(lengthFindings(`function f() ${bodyOf(71)}`, {}, 'src/lib/model/x.test.ts'), '');
+});
+
+test('a listed long function may not grow, and its entry must follow when it shrinks or is deleted', () => {
+  const listed = { [`${longPath} f`]: 80 };
+  const ofLines = (lines: number) => lengthFindings(`function f() ${bodyOf(lines)}`, listed);
+  assert.equal(ofLines(80), '');
+  assert.match(ofLines(81), /^f has 81 lines, but may have at most 80/);
+  assert.match(ofLines(79), /^f has 79 lines, down from 80; lower its entry/);
+  assert.match(ofLines(70), /x.ts f is gone or no longer too long; remove its entry$/);
+  assert.match(messages(checkLongFunctions([], listed)).join(), /remove its entry$/);
+});
+
+test('an entry covers one function of one file, named after its method, property or variable', () => {
+  const body = bodyOf(80);
+  const listed = { [`${longPath} f`]: 80 };
+  const method = `class A { f() ${body} }`;
+  for (const text of [
+    method,
+    `class A { f = () => ${body} }`,
+    `g({ f() ${body} })`,
+    `const f = () => ${body}`,
+  ])
+    assert.equal(lengthFindings(text, listed), '');
+  assert.match(lengthFindings(`g(() => ${body})`), /^anonymous has 80 lines/);
+  assert.match(lengthFindings(`${method} class B { f() ${body} }`, listed), /at most 70/);
+  assert.match(lengthFindings(method, listed, 'src/lib/model/y.ts'), /at most 70/);
+});
+
+test('long files are reported', () => {
   const ofLines = (count: number) => parseSource('src/lib/model/x.ts', '\n'.repeat(count - 1));
-  assert.deepEqual(messages(reportLengths([ofLines(600), ofLines(601)])), ['the file has 601 lines']);
+  assert.deepEqual(messages(reportLongFiles([ofLines(600), ofLines(601)])), ['the file has 601 lines']);
 });
 
 test('code in an index.ts and a file that nothing imports are found', () => {
