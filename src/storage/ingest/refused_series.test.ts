@@ -18,3 +18,25 @@ test('refused series beyond the limit are remembered by their metric and job', (
     [[['__name__', 'watched', 'job', 'shop'], true]],
   );
 });
+
+test('a new refusal does not bring back those that have expired', () => {
+  let nowMs = 1_700_000_000_000;
+  const clock = Object.create(systemClock, {
+    nowMs: { value: () => nowMs },
+    monotonicMs: { value: () => nowMs },
+  });
+  const refusals = new RecentRefusals(clock, () => ({}));
+  const refuse = (job: string, count: number): void => {
+    const builder = new WriteBatchBuilder();
+    for (let id = 0; id < count; id++)
+      builder.add(Labels.fromRecord({ __name__: 'm', job, id: `${nowMs} ${id}` }), nowMs, 1);
+    refusals.note(builder.finish(), new Uint8Array(count).fill(SampleVerdict.limited));
+  };
+  for (let batch = 0; batch < 5; batch++, nowMs += 1_000) refuse('yesterday', 1_000);
+  nowMs += 86_400_000;
+  refuse('today', 1);
+  assert.deepEqual(
+    refusals.list().map(({ labels }) => labels.at(-1)),
+    ['today'],
+  );
+});

@@ -106,7 +106,10 @@ export class RecentRefusals {
 
   note({ series, refs, timestamps, values }: WriteBatch, verdicts: Uint8Array): void {
     const second = Math.floor(this.#clock.monotonicMs() / 1000);
-    if (second !== this.#second) [this.#second, this.#samplesLeft] = [second, samplesMax.perSecond];
+    if (second !== this.#second) {
+      [this.#second, this.#samplesLeft] = [second, samplesMax.perSecond];
+      this.#expire();
+    }
     const leftMin = Math.max(0, this.#samplesLeft - samplesMax.perBatch);
     const choices = partialNames(this.#owners());
     let last: Labels | undefined;
@@ -141,22 +144,23 @@ export class RecentRefusals {
     }
   }
 
+  #expire(): void {
+    const nowMs = this.#clock.nowMs();
+    for (const [key, timeMs] of this.#times) if (timeMs < nowMs - keptMs) this.#times.delete(key);
+    for (const [key, timeMs] of this.#partial) if (timeMs < nowMs - partialKeptMs) this.#partial.delete(key);
+  }
+
   /** Returns at least the series with these metric names, and perhaps others. Default: all series. */
   list(metrics?: readonly string[]): RefusedSeries[] {
-    const oldestMs = this.#clock.nowMs() - keptMs;
+    this.#expire();
     const texts = metrics?.map((name) => JSON.stringify(name));
     const found: RefusedSeries[] = [];
     for (const [key, timeMs] of this.#times) {
-      if (timeMs < oldestMs) this.#times.delete(key);
-      else if (texts?.some((text) => key.includes(text)) !== false)
+      if (texts?.some((text) => key.includes(text)) !== false)
         found.push({ labels: JSON.parse(key), timeMs });
     }
     for (const [key, timeMs] of this.#partial) {
-      if (timeMs < this.#clock.nowMs() - partialKeptMs) this.#partial.delete(key);
-      else if (
-        !key.startsWith(`[["${metricNameLabel}"`) ||
-        texts?.some((text) => key.includes(text)) !== false
-      )
+      if (!key.startsWith(`[["${metricNameLabel}"`) || texts?.some((text) => key.includes(text)) !== false)
         found.push(partialEntry(key, timeMs));
     }
     return found;
