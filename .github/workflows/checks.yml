@@ -35,6 +35,7 @@ jobs:
           - full containers
           - full compose
           - full stack
+          - full stack-pair
           - full platforms
     # Not in a container: the image and the chart need the runner's Docker.
     runs-on: ubuntu-latest
