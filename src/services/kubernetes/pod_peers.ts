@@ -7,7 +7,7 @@ import {
   watchKubernetes,
 } from '../../collect/discovery/index.ts';
 import { type Clock, delay, type Logger } from '../../lib/base/index.ts';
-import { bootstrapSize, type PodSummary, parsePodName, seedsAmong, summarizePod } from './pods.ts';
+import { bootstrapSize, type PodSummary, parsePodName, summarizePod } from './pods.ts';
 import type { StatefulSet } from './rollout.ts';
 import type { KubernetesFlags } from './settings.ts';
 
@@ -78,16 +78,16 @@ export class PodPeers {
     return (this.#size() ?? this.expect) !== this.expect;
   }
 
+  /** The IP addresses of the other nodes, ready or not. Those that are scaled away count too, because they may still drain. */
   addresses(): string[] {
-    return seedsAmong(this.#context.flags.kubernetesPod, this.#spec ?? {}, this.#ownPods());
+    const self = this.#context.flags.kubernetesPod;
+    return this.#ownPods().flatMap(({ metadata, isNode, ip }) =>
+      isNode && ip && metadata.name !== self ? [ip] : [],
+    );
   }
 
   stop(): void {
     this.#stop.abort();
-  }
-
-  get #spec(): StatefulSet['spec'] | undefined {
-    return this.#sets?.objects.values().next().value?.spec;
   }
 
   #ownPods(): PodSummary[] {
@@ -98,8 +98,8 @@ export class PodPeers {
   }
 
   #size(): number | undefined {
-    const spec = this.#spec;
-    if (spec === undefined || this.#pods?.isSynced !== true) return undefined;
-    return bootstrapSize(this.#context.flags.kubernetesPod, spec, this.#ownPods());
+    const set = this.#sets?.objects.values().next().value;
+    if (set === undefined || this.#pods?.isSynced !== true) return undefined;
+    return bootstrapSize(this.#context.flags.kubernetesPod, set.spec, this.#ownPods());
   }
 }

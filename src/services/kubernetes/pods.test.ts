@@ -1,20 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bootstrapSize, parsePodName, runsNode, seedsAmong } from './pods.ts';
+import { bootstrapSize, parsePodName, runsNode } from './pods.ts';
 
-/** One letter for each ordinal: `P` runs Prometheus, `N` a node, `T` a terminating node, and `-` has no pod yet. */
+/** One letter for each ordinal: `P` runs Prometheus, `N` a node, and `-` has no pod yet. */
 const podsOf = (layout: string) =>
   [...layout].flatMap((kind, ordinal) =>
-    kind === '-'
-      ? []
-      : [
-          {
-            metadata: { name: `p-${ordinal}` },
-            isNode: kind !== 'P',
-            isTerminating: kind === 'T',
-            ip: `ip${ordinal}`,
-          },
-        ],
+    kind === '-' ? [] : [{ metadata: { name: `p-${ordinal}` }, isNode: kind === 'N', ip: undefined }],
   );
 
 test('the bootstrap needs every replica that does not run Prometheus', () => {
@@ -27,11 +18,6 @@ test('the bootstrap needs every replica that does not run Prometheus', () => {
   assert.equal(sizeOf('NNP', 2), 2, 'a Prometheus that is scaled away does not count');
   assert.equal(sizeOf('PPN', 2), 0, 'a node that is scaled away only joins');
   assert.equal(bootstrapSize('p-2', { replicas: 2, ordinals: { start: 1 } }, podsOf('PPN')), 1);
-});
-
-test('the seeds are the other nodes, apart from those that are being replaced', () => {
-  const seedsOf = (self: number) => seedsAmong(`p-${self}`, { replicas: 4 }, podsOf('PNNTT'));
-  assert.deepEqual([1, 3, 4].map(seedsOf), [['ip2', 'ip4'], [], ['ip1', 'ip2']]);
 });
 
 test('a pod runs a node if it has the flag, as an argument or a variable', () => {

@@ -13,14 +13,12 @@ export interface PodSpec {
 }
 
 interface Pod extends KubernetesObject {
-  readonly metadata: KubernetesObject['metadata'] & { readonly deletionTimestamp?: string };
   readonly spec?: PodSpec;
   readonly status?: { readonly podIP?: string };
 }
 
 export interface PodSummary extends KubernetesObject {
   readonly isNode: boolean;
-  readonly isTerminating: boolean;
   readonly ip: string | undefined;
 }
 
@@ -39,33 +37,8 @@ export function runsNode(spec: PodSpec | undefined): boolean {
   );
 }
 
-export function summarizePod({ metadata, spec, status }: Pod): PodSummary {
-  const { name, namespace = '', deletionTimestamp } = metadata;
-  return {
-    metadata: { name, namespace },
-    isNode: runsNode(spec),
-    isTerminating: deletionTimestamp !== undefined,
-    ip: status?.podIP,
-  };
-}
-
-function isReplica(name: string, { replicas = 0, ordinals: { start = 0 } = {} }: StatefulSetSpec): boolean {
-  const ordinal = parsePodName(name)?.ordinal ?? -1;
-  return ordinal >= start && ordinal < start + replicas;
-}
-
-/**
- * The IP addresses of the other nodes, ready or not. One that is scaled away counts, because it may still drain. One that is being
- * replaced neither calls nor is called: if all pods lose their files together, the new ones would join its cluster, whose quorum is gone.
- */
-export function seedsAmong(self: string, spec: StatefulSetSpec, pods: readonly PodSummary[]): string[] {
-  const replaced = pods.filter(
-    ({ metadata, isTerminating }) => isTerminating && isReplica(metadata.name, spec),
-  );
-  if (replaced.some(({ metadata }) => metadata.name === self)) return [];
-  return pods.flatMap((pod) =>
-    pod.isNode && pod.ip && pod.metadata.name !== self && !replaced.includes(pod) ? [pod.ip] : [],
-  );
+export function summarizePod({ metadata: { name, namespace = '' }, spec, status }: Pod): PodSummary {
+  return { metadata: { name, namespace }, isNode: runsNode(spec), ip: status?.podIP };
 }
 
 /**
@@ -74,9 +47,12 @@ export function seedsAmong(self: string, spec: StatefulSetSpec, pods: readonly P
  * because two nodes may be scaled to five. 0 if `self` has been scaled away, and may only join.
  */
 export function bootstrapSize(self: string, spec: StatefulSetSpec, pods: readonly PodSummary[]): number {
-  if (!isReplica(self, spec)) return 0;
-  const others = pods.filter(
-    ({ metadata: { name }, isNode }) => !isNode && name !== self && isReplica(name, spec),
-  );
-  return (spec.replicas ?? 0) - others.length;
+  const { replicas = 0, ordinals: { start = 0 } = {} } = spec;
+  const isReplica = (name: string): boolean => {
+    const ordinal = parsePodName(name)?.ordinal ?? -1;
+    return ordinal >= start && ordinal < start + replicas;
+  };
+  if (!isReplica(self)) return 0;
+  const others = pods.filter(({ metadata: { name }, isNode }) => !isNode && name !== self && isReplica(name));
+  return replicas - others.length;
 }
