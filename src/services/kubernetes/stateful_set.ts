@@ -19,6 +19,7 @@ export class StatefulSetFollower {
   readonly #rollouts = new Rollouts();
   #watch: WatchedObjects<StatefulSet> | undefined;
   #timer: Timer | undefined;
+  #wasGoingBack = false;
 
   constructor(
     context: KubernetesContext,
@@ -58,6 +59,9 @@ export class StatefulSetFollower {
   }
 
   #observe(): void {
+    if (this.#isGoingBack && !this.#wasGoingBack)
+      this.#context.log.info({}, 'The StatefulSet runs Prometheus again; no node drains');
+    this.#wasGoingBack = this.#isGoingBack;
     this.#rollouts.observe(this.#set, this.#context.clock.monotonicMs());
   }
 

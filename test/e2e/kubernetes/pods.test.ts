@@ -89,8 +89,16 @@ test('two pods beside a Prometheus bootstrap, its pod joins them, and going back
   );
 
   update(statefulSet(1, prometheusSpec));
+  // In a pod, the preStop hook gives the watch this time.
+  await until('the nodes have seen the change', () =>
+    [first, second, third].every((node) =>
+      node.logLines().some((line) => line.includes('runs Prometheus again')),
+    ),
+  );
   const stopped = Promise.all([second.stop(), third.stop()]);
-  await until('the third pod waits', () => /Waiting for main-0 to stop/.test(third.logTail()));
+  await until('the third pod waits', () =>
+    third.logLines().some((line) => line.includes('Waiting for main-0 to stop')),
+  );
   assert.deepEqual(
     (await statusOf(first)).members.map((member) => member.status),
     ['active', 'active', 'active'],
