@@ -22,8 +22,9 @@ export async function assemble(directory, libraries = []) {
     );
   await shipServer();
   const copy = (from, to = from) => cpSync(join(root, from), join(directory, to), { recursive: true });
-  const binaries = [`@koromix/koffi-${platform}`, `@napi-rs/snappy-${platform}-gnu`];
-  const installed = [...installedPackages, ...binaries].map((name) => `node_modules/${name}`);
+  const installed = [...installedPackages, `@napi-rs/snappy-${platform}-gnu`].map(
+    (name) => `node_modules/${name}`,
+  );
   for (const path of [...globSync(manifest.files, { cwd: root }), ...installed, 'LICENSE']) copy(path);
   copy(`${node}/bin/node`, 'bin/node');
   copy('deploy/prometheus.yml', 'prometheus.yml');

@@ -9,7 +9,7 @@ export const nativePackages = ['classic-level', '@nxtedition/rocksdb'];
 export const requiredPackages = ['re2js', 'yaml'];
 
 /** npm installs these for the user's platform. */
-export const installedPackages = ['koffi', 'snappy'];
+export const installedPackages = [`@koromix/koffi-linux-${process.arch}`, 'snappy'];
 
 /** The directories of the packages in esbuild's metafile. */
 export function packagesOf({ inputs }) {

@@ -9,11 +9,14 @@ type Trim = (keptBytes: number) => number;
 /** Null if it is not available. */
 let trim: Trim | null | undefined;
 
-/** The optional library Koffi calls the C function. It is missing after `--omit=optional`, and other C libraries lack the function. */
+/**
+ * The optional library Koffi calls the C function. It is missing after `--omit=optional`, and other C libraries lack the function.
+ * Only its binary is a dependency, because the package `koffi` has an install script, about which npm warns.
+ */
 function loadTrim(): Trim | null {
   if (process.platform !== 'linux') return null;
   try {
-    return createRequire(import.meta.url)('koffi')
+    return createRequire(import.meta.url)(`@koromix/koffi-linux-${process.arch}`)
       .load('libc.so.6')
       .func('int malloc_trim(size_t)');
   } catch {

@@ -51,6 +51,7 @@ beforeEach(() => {
     "console.log('worker', new Error().stack?.includes('worker_main.mjs') ? 'bundled' : 'source');\n",
   );
   write('src/server/web/password_thread.ts', 'export {};\n');
+  write('src/services/takeover/thread/takeover_thread.ts', 'export {};\n');
 });
 after(() => rmSync(root, { recursive: true, force: true }));
 
@@ -105,7 +106,7 @@ test('modification times that an image has truncated to seconds are not a change
   const { inputs } = JSON.parse(readFileSync(join(cache, 'bundle.json'), 'utf8')) as {
     readonly inputs: readonly (readonly [path: string, size: number, changedMs: number])[];
   };
-  assert.equal(inputs.length, 9);
+  assert.equal(inputs.length, 10);
   for (const [path, , changedMs] of inputs)
     utimesSync(join(root, path), new Date(), Math.floor(changedMs / 1000));
   run();
