@@ -127,6 +127,7 @@ test('new series may use up to 8% that queries hold, until five seconds after th
   };
   assert.deepEqual([usedAt(86, 60_000), b.mustQueriesGiveWay], [78, false]);
   assert.deepEqual([usedAt(90, 1_000), b.mustQueriesGiveWay], [82, true]);
+  assert.equal(b.lentBytes, 8 * mebibyte);
   assert.deepEqual([usedAt(94, 1_000), usedAt(96, 1_000)], [90, 96], 'less when the node is nearly full');
   assert.throws(() => read.take(0), /close to its memory limit/);
   read.release();

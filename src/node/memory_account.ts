@@ -219,6 +219,11 @@ export class MemoryAccount implements MemoryUse {
     return usedBytes - Math.min(queryBytes, lendableBytes({ limitBytes: this.limitBytes, usedBytes }));
   }
 
+  get lentBytes(): number {
+    const { usedBytes } = this;
+    return this.#reading.usedBytes - usedBytes;
+  }
+
   /** Whether rules or new series need the memory that queries hold. */
   get mustQueriesGiveWay(): boolean {
     this.#recentReading();

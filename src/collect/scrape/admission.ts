@@ -118,7 +118,9 @@ export class ScrapeAdmission {
           reclaimRoomFor('series', this.#use) - grownBytes,
         );
         const isSmallJob = grownBytes + bytes <= growthBytesMin;
-        if (!isSmallJob && bytes + promisedBytes > roomBytes) return false;
+        // A promise cannot be taken back, and the memory of queries is only an estimate. So targets wait until it is free.
+        const lentBytes = promisedBytes > 0 ? (this.#use.lentBytes ?? 0) : 0;
+        if (!isSmallJob && bytes + promisedBytes > roomBytes - lentBytes) return false;
         growth = { bytes: grownBytes + bytes, atMs };
         return true;
       },

@@ -7,6 +7,8 @@ export interface MemoryUse {
    * needs it.
    */
   readonly usedBytes: number;
+  /** The memory of queries that `usedBytes` leaves out. */
+  readonly lentBytes?: number;
   /** If the node is nearly full, empties this thread's caches and collects its garbage. */
   reclaim?(): void;
 }
