@@ -1,7 +1,7 @@
 /** Too much work of each kind, beside small targets, writes, queries and incidents that must not suffer. See bench/README.md. */
 
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
@@ -102,6 +102,7 @@ async function* pairs(): AsyncGenerator<Figure> {
 
 function saveLogs(prefix: string, { servers }: Programs): void {
   if (out === undefined) return;
+  mkdirSync(out, { recursive: true });
   for (const server of servers)
     writeFileSync(join(out, `${prefix}-${server.name}.log`), server.logLines().join('\n'));
 }
