@@ -11,12 +11,14 @@ import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { write } from '../../stress/replication/client.ts';
 import { type ClockedNode, createNodes } from './clocked_nodes.ts';
 
+/** The rule `by_id` records this many series for each one of the exploding metric. */
+const copies = Array.from({ length: 24 }, (_, i) => `label_replace(requests, "copy", "${i}", "", "")`);
 const rules = `groups:
   - name: g
     rules:
       - {record: 'code:errors', expr: 'sum by (job, code) (errors)'}
       - {alert: Errors, expr: 'code:errors{code="500"} > 0'}
-      - {record: by_id, expr: 'requests or label_replace(requests, "copy", "1", "", "") or label_replace(requests, "copy", "2", "", "")'}
+      - {record: by_id, expr: '${copies.join(' or ')}'}
 `;
 
 /** Serves `bodies` by path. Returns the flag of a configuration that scrapes each of the paths as a job. */
@@ -52,7 +54,8 @@ async function untilListed({ url }: ClockedNode, path: string, pattern: RegExp):
 test('near the memory limit an explosion is refused and shown, and alerts on other new series fire', async (context) => {
   const bodies = { shop: 'errors{code="200"} 1\n', api: '' };
   const [node] = await createNodes(context, 1);
-  // An idle node is above this limit, so the pressure does not depend on the garbage collector. The reserve is 3,496 series.
+  // An idle node is above this limit, so the pressure does not depend on the garbage collector. The reserve is 3,496 series,
+  // of which a node this full offers an eighth.
   await node.start(await serve(context, bodies), '--memory.limit=50MB', '--workers=2');
   bodies.shop += Array.from({ length: 5000 }, (_, i) => `requests{request_id="${i}"} 1\n`).join('');
   const cause = /memory limit: metric 'requests' of job 'shop' grew most, [^"]* label 'request_id'/;

@@ -126,7 +126,7 @@ test('with the reserve used up, report series, rule results and replicated serie
   assert.equal((await world.write(3000, pod, { bypassOutOfOrder: true })).appended, 3000);
 });
 
-test('the reserve ends at 94% of the limit, except for rule results and the memory of series that have left', async (context) => {
+test('at 94% of the limit the reserve serves only small growth, rule results and the memory of series that have left', async (context) => {
   const world = await World.open(context);
   const ofJobs =
     (prefix: string): LabelsAt =>
@@ -134,11 +134,16 @@ test('the reserve ends at 94% of the limit, except for rule results and the memo
   world.memory.usedBytes = 93;
   assert.equal((await world.write(5000, requests)).appended, 57, 'an eighth of half the reserve');
   world.memory.usedBytes = 94;
-  assert.equal((await world.write(10, ofJobs('a'))).appended, 0);
+  const ofMetric =
+    (job: string): LabelsAt =>
+    (i) => ({ __name__: 'm', job, i: `${i}` });
+  assert.equal((await world.write(10, (i) => requests(5000 + i))).appended, 0);
+  assert.equal((await world.write(10, ofJobs('a'))).appended, 10, 'a job may add its first errors');
+  assert.equal((await world.write(100, ofMetric('b'))).appended, 15, 'an eighth of an eighth of 900');
   assert.equal((await world.write(50, (i) => ({ __name__: 'r', i: `${i}` }), { isRuleResult })).appended, 50);
   world.reserve.setOwned(0, true);
-  for (let i = 0; i < 20; i++) world.reserve.release(0, Labels.fromRecord(requests(i)));
-  assert.equal((await world.write(100, ofJobs('b'))).appended, 20);
+  for (let i = 0; i < 57; i++) world.reserve.release(0, Labels.fromRecord(requests(i)));
+  assert.equal((await world.write(100, ofMetric('c'))).appended, 19, 'the 57 that left add to it');
 });
 
 test('a late scrape is merged into known series, and its new ones are refused like any others', async (context) => {

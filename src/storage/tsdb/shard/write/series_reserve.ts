@@ -6,7 +6,7 @@
  *
  * The reserve is counted in series because resident memory includes the scrape of the exploding target, and does not fall
  * when series leave: the head reuses their memory. But targets, caches and bodies may have taken the reserve's memory, so
- * the reserve also shrinks to nothing between 92 and 94% of the limit.
+ * the reserve also shrinks to an eighth between 92 and 94% of the limit.
  */
 import {
   type Clock,
@@ -53,6 +53,11 @@ const metricShare = 1 / 8;
 const ruleShare = 1 / 4;
 /** While only a follower is short of memory, the owner uses this share of its reserve. The follower also gets series from other owners. */
 const followerShare = 1 / 4;
+/**
+ * The share of the reserve that stays open on a node that is 94% full. Without it, a job that adds one series for its first
+ * error would be refused along with the job that explodes, and its alert would never fire.
+ */
+const lastShare = 1 / 8;
 /** With fewer free slots a store is treated as if memory were low. The last ones are kept for rules and report series. */
 const freeSlotsLow = slotsMax / 16;
 const freeSlotsKept = slotsMax / 64;
@@ -163,12 +168,14 @@ export class SeriesReserve {
     return refusal;
   }
 
-  /** Rules stop at 96%, so new series must leave them half a margin. */
+  /** Rules stop at 96%, so sources that grow must leave them half a margin. */
   #seriesThatFit(): number {
     const { series, memory } = this.#options;
     const roomBytes = roomFor('series', memory);
     if (roomBytes >= 0) return Number.POSITIVE_INFINITY;
-    return this.#reusable + series * Math.max(0, 1 + (2 * roomBytes) / marginBytes(memory.limitBytes));
+    return (
+      this.#reusable + series * Math.max(lastShare, 1 + (2 * roomBytes) / marginBytes(memory.limitBytes))
+    );
   }
 
   #takeForRule(labels: Labels, free: number): Refusal | undefined {
