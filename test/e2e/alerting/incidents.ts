@@ -31,8 +31,21 @@ interface Incident {
   startedMs: number;
   changedMs: number;
   nextChangeMs: number;
-  readonly received: (Notification & { readonly atMs: number })[];
+  readonly received: Received[];
 }
+
+interface Received extends Notification {
+  readonly atMs: number;
+}
+
+interface Fault {
+  readonly node: string;
+  readonly atMs: number;
+  readonly isKill: boolean;
+}
+
+const interrupts = (fault: Fault, sent: Received): boolean =>
+  fault.node === sent.sender && Math.abs(fault.atMs - sent.atMs) < unrecordedMs;
 
 const isPaged = ({ received }: Incident): boolean => received.at(-1)?.isFiring === true;
 const iso = (timeMs: number): string => new Date(timeMs).toISOString();
@@ -86,10 +99,14 @@ export function silence(nowMs: number): object {
 
 export class Incidents {
   readonly violations: string[] = [];
-  /** `repeats`: sent again under the same idempotency key, because the sender failed just as it delivered. */
-  readonly counts = { pages: 0, resolves: 0, repeats: 0 };
+  /**
+   * `repeats`: sent again under the same idempotency key, because the sender failed just as it delivered.
+   * `corrections`: the current state, sent again because that sender's request may have arrived after a newer one.
+   */
+  readonly counts = { pages: 0, resolves: 0, repeats: 0, corrections: 0 };
   readonly #incidents: Incident[];
-  readonly #faults: { readonly node: string; readonly atMs: number }[] = [];
+  readonly #faults: Fault[] = [];
+  readonly #corrected = new Set<Received>();
   readonly #random: Random;
   readonly #nowMs: () => number;
   #phase: 'starting' | 'changing' | 'ending' = 'starting';
@@ -120,8 +137,8 @@ export class Incidents {
     this.#phase = 'ending';
   }
 
-  noteFault(node: string): void {
-    this.#faults.push({ node, atMs: this.#nowMs() });
+  noteFault(node: string, isKill: boolean): void {
+    this.#faults.push({ node, atMs: this.#nowMs(), isKill });
   }
 
   /** The notifications that are still due. */
@@ -169,11 +186,17 @@ export class Incidents {
     const atMs = this.#nowMs();
     const incident = this.#incidents.find(({ id }) => id === notification.id) as Incident;
     const last = incident.received.at(-1);
-    const failedThen = this.#faults.some(
-      (fault) => fault.node === last?.sender && Math.abs(fault.atMs - last.atMs) < unrecordedMs,
-    );
-    if (failedThen && last?.idempotencyKey === notification.idempotencyKey) {
+    if (
+      last?.idempotencyKey === notification.idempotencyKey &&
+      this.#faults.some((fault) => interrupts(fault, last))
+    ) {
       this.counts.repeats++;
+      return;
+    }
+    const doubted = this.#correctedBy(notification, incident);
+    if (doubted !== undefined) {
+      this.#corrected.add(doubted);
+      this.counts.corrections++;
       return;
     }
     const violation = violationOf(incident, notification.isFiring, atMs);
@@ -185,6 +208,19 @@ export class Incidents {
     incident.received.push({ ...notification, atMs });
     incident.nextChangeMs = atMs + 2_000 + this.#random.below(25_000);
     this.counts[notification.isFiring ? 'pages' : 'resolves']++;
+  }
+
+  /**
+   * A node that is paused or cut off during a request cannot know when it arrived. If the next leader has sent the opposite
+   * meanwhile, the receiver may be left with the wrong state. So one repeat of the last notification is due for such a request.
+   */
+  #correctedBy({ isFiring }: Notification, incident: Incident): Received | undefined {
+    if (isFiring !== isPaged(incident)) return undefined;
+    const fault = this.#faults.at(-1);
+    if (fault === undefined || fault.isKill) return undefined;
+    return incident.received.find(
+      (sent) => sent.isFiring !== isFiring && interrupts(fault, sent) && !this.#corrected.has(sent),
+    );
   }
 }
 

@@ -132,7 +132,7 @@ class Rounds {
     } = this.#options;
     const index = this.#cluster.nodes.indexOf(node);
     const during = async (begin: () => unknown, end: () => unknown): Promise<void> => {
-      this.#incidents.noteFault(node.url);
+      this.#incidents.noteFault(node.url, fault === 'kill');
       await begin();
       await sleep(minMs + this.#random.below(maxMs - minMs));
       await end();

@@ -117,13 +117,13 @@ export class AlertingHistory {
 
   async #injure(node: VirtualNode, fault: AlertingFault): Promise<void> {
     const { cluster, incidents } = this;
-    if (!['restart', 'drain', 'join'].includes(fault)) incidents.noteFault(node.id);
+    if (!['restart', 'drain', 'join'].includes(fault)) incidents.noteFault(node.id, fault === 'kill');
     if (fault !== 'killAll' && fault !== 'deafen') return hurt(cluster, node, fault);
     cluster.note(`====== ${fault} ${node.id}`);
     if (fault === 'deafen') cluster.network.deafen(node.id);
     const killed = fault === 'killAll' ? cluster.nodes : [];
     for (const each of killed) {
-      incidents.noteFault(each.id);
+      incidents.noteFault(each.id, true);
       each.kill();
     }
     await cluster.pause(cluster.world.between(2_000, 30_000));

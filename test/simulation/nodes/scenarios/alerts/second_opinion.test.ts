@@ -219,6 +219,30 @@ for (const sender of ['leader', 'peer'])
     },
   );
 
+scenario(
+  'pages: a leader that is paused before the response causes one correction, and no more',
+  {},
+  async (scene, cluster) => {
+    await scene.addPager('2s');
+    scene.responseMsFor = (id) => {
+      scene.responseMsFor = () => 10;
+      scene.paused = cluster.node(id);
+      scene.paused.pause();
+      // It reads the response when it has resumed.
+      return 21_000;
+    };
+    const [first, completed, ...others] = await scene.page('1', 18_000);
+    assert.deepEqual([first?.status, completed?.key, others], ['firing', first?.key, []]);
+    const statuses = async (...page: Parameters<typeof scene.page>) =>
+      (await scene.page(...page)).map(({ status }) => status);
+    const endsAt = new Date(cluster.world.clock.nowMs()).toISOString();
+    assert.deepEqual(await statuses('1', 3_000, endsAt), ['resolved']);
+    // The former leader cannot tell this history from those above, in which its request arrives late.
+    scene.paused?.resume();
+    assert.deepEqual(await statuses('', 60_000), ['resolved']);
+  },
+);
+
 /** The hosts with an `up` of 0 in the past time. */
 async function downWithin({ leader, cluster }: EgressScene, ms: number) {
   const series = await leader.query(
