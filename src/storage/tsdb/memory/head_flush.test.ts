@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { atOnce } from '../../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
 import { compareMetricFirst } from '../block/index/order.ts';
 import { HeadStore } from './head_store.ts';
@@ -82,7 +83,7 @@ test('a drop that was broken off anywhere leaves nothing after once the next is 
     const broken = head.drop(cut);
     for (let k = 0; k < steps; k++) broken.next();
     fill(head, 100);
-    head.dropShard(shard);
+    atOnce(head.dropShard(shard));
     assert.equal(symbols.size, 0);
     assert.equal(head.memory().chunksLive, 0);
     // It goes on although what it worked on is gone.
@@ -91,6 +92,42 @@ test('a drop that was broken off anywhere leaves nothing after once the next is 
     assert.equal(head.stats(shard).samples, 150);
     assert.equal(head.select(shard, [], 0, blockRangeMs).length, 100);
   }
+});
+
+test('a dropped shard is gone at once, and can be filled again while its memory is freed in steps', () => {
+  for (let steps = 0; steps < 16; steps++) {
+    const { head, symbols } = newHead();
+    fill(head, 3000);
+    const freeing = head.dropShard(shard);
+    assert.deepEqual(head.stats(shard), { series: 0, samples: 0 });
+    for (let k = 0; k < steps; k++) freeing.next();
+    assert.equal(head.find(shard, series(7)), -1);
+    fill(head, 100);
+    const selected = (): number[] =>
+      [[], [Matcher.create(MatchType.Regexp, 'k', '.+')]].map((matchers) => head.matchCount(shard, matchers));
+    assert.deepEqual(selected(), [100, 100]);
+    assert.ok(steps + [...freeing].length >= 6);
+    assert.equal(head.stats(shard).samples, 150);
+    assert.equal(
+      head.select(shard, [Matcher.create(MatchType.Regexp, 'k', '.*')], 0, blockRangeMs).length,
+      100,
+    );
+    atOnce(head.dropShard(shard));
+    assert.equal(symbols.size, 0);
+    assert.equal(head.memory().chunksLive, 0);
+  }
+});
+
+test('during a flush, the floor stands in for the oldest time', () => {
+  const { head } = newHead();
+  const ref = head.ref(shard, series(1));
+  for (const timeMs of [5, blockRangeMs + 5]) head.append(ref, timeMs, values, 0);
+  const cut = head.cut(shard, blockRangeMs);
+  assert.equal(head.minTimeBoundMs(shard), blockRangeMs);
+  for (const _ of head.drop(cut));
+  assert.equal(head.minTimeBoundMs(shard), blockRangeMs + 5);
+  head.cut(shard, 2 * blockRangeMs);
+  assert.equal(head.minTimeBoundMs(shard), Number.POSITIVE_INFINITY);
 });
 
 test('cardinality counts series, values and pairs of the shards asked for', () => {

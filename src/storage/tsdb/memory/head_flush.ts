@@ -3,7 +3,7 @@
  * order and in steps, and then it is dropped, series that have nothing else with it. Between steps appending, reading
  * and deleting go on. Retention drops in the same steps without a cut.
  */
-import { assert } from '../../../lib/base/index.ts';
+import { assert, endsStep, type Steps } from '../../../lib/base/index.ts';
 import type { FlushSeries } from '../block/format/block_writer.ts';
 import { HeadCut } from './head_cut.ts';
 import type { HeadIndex } from './head_index.ts';
@@ -81,6 +81,29 @@ export class HeadFlush {
       sparesLate?.() ? OutOfOrder.frozen : OutOfOrder.both,
     );
     yield* this.#sweep(shard);
+  }
+
+  /** Forgets a shard at once, so that its number can be used again. The returned steps free its memory. */
+  dropShard(shard: number): Steps<void> {
+    const { table, series } = this.#index;
+    const state = table.open(shard);
+    for (const slot of [...state.outOfOrder.keys(), ...state.frozen.keys()])
+      this.#samples.dropBefore(slot, Number.POSITIVE_INFINITY, OutOfOrder.both);
+    const slots = state.slots.copy().filter((slot) => series.isLive(slot));
+    series.noteVacated(slots.length);
+    for (const slot of slots) this.#index.remove(slot);
+    table.close(shard);
+    return this.#free(shard, state, slots);
+  }
+
+  *#free(shard: number, state: ShardState, slots: Uint32Array): Steps<void> {
+    for (const [k, slot] of slots.entries()) {
+      this.#samples.chunks.clear(this.#index.series.page(slot), slot & pageMask);
+      this.#samples.forget(slot);
+      if (endsStep(k)) yield;
+    }
+    for (const _ of this.#index.sweep(shard, state)) yield;
+    for (const _ of this.#samples.chunks.trim()) yield;
   }
 
   /** Takes out the series without samples. Each step gives their WAL numbers. */

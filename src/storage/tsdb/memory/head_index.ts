@@ -149,7 +149,7 @@ export class HeadIndex {
     return -1;
   }
 
-  /** Takes a series out, whose samples are gone; `sweep` does the rest. */
+  /** Takes a series out. Its samples must be gone before `sweep` does the rest. */
   remove(slot: number): void {
     const shard = this.series.page(slot).shard[slot & pageMask] as number;
     const state = this.table.open(shard);
@@ -160,9 +160,11 @@ export class HeadIndex {
     state.noteChange(~slot);
   }
 
-  /** Clears the index of a shard's series that were taken out. What one leaves undone is taken over by the next. */
-  *sweep(shard: number): Generator<void> {
-    const state = this.table.find(shard);
+  /**
+   * Clears the index of a shard's series that were taken out. What one leaves undone is taken over by the next. For a
+   * shard that was closed, the caller passes its last `state`.
+   */
+  *sweep(shard: number, state: ShardState | undefined = this.table.find(shard)): Generator<void> {
     if (state === undefined || state.goneCount === 0) return;
     const gone = state.sweeping.splice(0).concat(state.gone.splice(0));
     state.sweeping = gone;

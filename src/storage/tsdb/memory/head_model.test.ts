@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { atOnce } from '../../../lib/base/index.ts';
 import {
   CounterResetHint,
   compareBytes,
@@ -266,7 +267,7 @@ class Pair {
   runRare(step: Command): void {
     const { shard } = step;
     if (step.kind === 'dropShard') {
-      this.head.dropShard(shard);
+      atOnce(this.head.dropShard(shard));
       this.model.dropBefore(shard, Number.POSITIVE_INFINITY);
       this.model.floors.delete(shard);
       this.cuts.delete(shard);
@@ -412,7 +413,7 @@ test('the head says what plain maps say, and lets go of everything', () => {
       for (const step of steps) pair.run(step);
       pair.compareAll();
       pair.comparePoints(7, 1, 300);
-      for (const shard of shards) pair.head.dropShard(shard);
+      for (const shard of shards) atOnce(pair.head.dropShard(shard));
       assert.equal(pair.symbols.size, 0);
       assert.equal(pair.head.memory().chunksLive, 0);
     }),

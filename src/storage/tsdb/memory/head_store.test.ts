@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { atOnce } from '../../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
 import { labelSetsOf } from '../testing/labels_of.ts';
 import { type HeadOptions, HeadStore } from './head_store.ts';
@@ -44,7 +45,7 @@ test('references are small positive integers through hundreds of generations', (
     const ref = head.ref(1, series(n));
     assert.ok(ref >= 0 && ref < 2 ** 31 && !seen.has(ref));
     seen.add(ref);
-    head.dropShard(1);
+    atOnce(head.dropShard(1));
   }
 });
 
@@ -105,7 +106,7 @@ test('a block goes on while series come and go', () => {
   for (const part of head.block(cut, 0, 7_200_000, 0)) {
     seen.push(part?.labels.get('n') ?? 'pause');
     if (seen.length > 1) continue;
-    head.dropShard(1);
+    atOnce(head.dropShard(1));
     for (let n = 3; n < 12; n++) head.append(head.ref(1, series(n)), 200, one, 0);
   }
   assert.deepEqual(seen, ['0']);

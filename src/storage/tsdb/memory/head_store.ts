@@ -10,7 +10,7 @@
  *
  * The store judges a sample against its series and the floor. What else is too old or too new is the caller's rule.
  */
-import { assert } from '../../../lib/base/index.ts';
+import { assert, type Steps } from '../../../lib/base/index.ts';
 import {
   type HistogramRow,
   histogramAt,
@@ -372,6 +372,13 @@ export class HeadStore {
     return this.#index.table.get(shard, Cell.oldestMs);
   }
 
+  /** As `minTimeMs`, but the floor during a flush, when finding the oldest sample would decode a chunk of every series. */
+  minTimeBoundMs(shard: number): number {
+    const state = this.#index.table.find(shard);
+    if (state?.timesAreStale !== true || !state.hasCutSamples) return this.minTimeMs(shard);
+    return this.maxTimeMs(shard) < this.floorMs(shard) ? Number.POSITIVE_INFINITY : this.floorMs(shard);
+  }
+
   /** The newest sample at or above the floor; -Infinity when there is none. Walks the series after a deletion. */
   maxTimeMs(shard: number): number {
     if (this.#index.table.find(shard)?.newestIsStale === true) this.#flushing.refreshTimes(shard);
@@ -472,11 +479,9 @@ export class HeadStore {
     return this.#flushing.dropBefore(shard, timeMs, sparesLate);
   }
 
-  /** Forgets a shard whole. */
-  dropShard(shard: number): void {
-    this.#index.series.noteVacated(this.stats(shard).series);
-    for (const _ of this.#flushing.dropBefore(shard, Number.POSITIVE_INFINITY));
-    this.#index.table.close(shard);
+  /** Forgets a shard at once. The caller must run the returned steps, which free its memory. */
+  dropShard(shard: number): Steps<void> {
+    return this.#flushing.dropShard(shard);
   }
 
   get vacatedBytes(): number {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { seededRandom } from '../../../lib/base/index.ts';
+import { atOnce, seededRandom } from '../../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
 import { HeadIndex } from './head_index.ts';
 import { HeadStore } from './head_store.ts';
@@ -37,7 +37,7 @@ test('what was matched before is matched anew when series come, leave and come b
   append(head, 1, '3', 3000);
   append(head, 1, '0', 3000);
   assert.deepEqual(found(head, 1, matchers), ['0', '1', '3']);
-  head.dropShard(1);
+  atOnce(head.dropShard(1));
   assert.deepEqual(found(head, 1, matchers), []);
   for (const i of ['5', '4', '6', '9']) append(head, 1, i, 4000);
   assert.deepEqual(found(head, 1, matchers), ['4', '5', '6', '9']);

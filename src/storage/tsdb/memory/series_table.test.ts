@@ -40,7 +40,10 @@ test('the hash table grows by a small part at a time, and shrinks when its serie
   }
   assert.ok(largestStep < 2 ** 21, `${largestStep} bytes at once`);
   const full = table.heldBytes;
-  for (let slot = 100; slot < 750_000; slot++) table.remove(slot);
+  for (let slot = 100; slot < 750_000; slot++) {
+    table.remove(slot);
+    table.free(slot);
+  }
   assert.ok(table.heldBytes < full - 8e6);
   for (let number = 0; number < 200; number++)
     assert.equal(table.find(0, pairsOf(number), 1), number < 100 ? number : -1);

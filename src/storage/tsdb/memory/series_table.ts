@@ -97,6 +97,7 @@ export class SeriesTable {
       const page = this.page(slot);
       const i = slot & pageMask;
       if (page.hash[i] !== hash || page.shard[i] !== shard || page.labelCount[i] !== count) continue;
+      if (page.ref[i] === -1) continue;
       if (count === 0 || this.labelRuns.equals(page.labelsAt[i] as number, pairs, count)) return slot;
     }
   }
@@ -126,11 +127,10 @@ export class SeriesTable {
     this.#place(slot);
   }
 
-  /** Takes a series out: nobody finds it, and its references are void. Its slot and its labels stay until `free`. */
+  /** Takes a series out: nobody finds it, and its references are void. Its slot, labels and hash entry stay until `free`. */
   remove(slot: number): void {
     const page = this.page(slot);
     const i = slot & pageMask;
-    this.#unplace(slot);
     this.#byRef[this.refOf(slot) & this.#lowMask] = 0;
     page.ref[i] = -1;
     page.id[i] = 0;
@@ -141,6 +141,7 @@ export class SeriesTable {
   free(slot: number): void {
     const page = this.page(slot);
     const i = slot & pageMask;
+    this.#unplace(slot);
     this.labelRuns.remove(page.labelsAt[i] as number, page.labelCount[i] as number);
     page.labelsAt[i] = 0;
     if (this.#lastFree === 0) this.#firstFree = slot + 1;

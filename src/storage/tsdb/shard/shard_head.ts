@@ -2,7 +2,7 @@
  * A shard's part of the store's head. It is rebuilt from the WAL, and whatever leaves it, by a flush, a deletion or
  * retention, leaves the WAL too. The caller runs these changes one at a time.
  */
-import type { ByteWriter, Pace } from '../../../lib/base/index.ts';
+import { atOnce, type ByteWriter, inSlices, type Pace, type Steps } from '../../../lib/base/index.ts';
 import type { BatchMetadata } from '../../../lib/model/index.ts';
 import type { BlockSet } from '../block/block_set.ts';
 import type { StoreEngine } from '../engine.ts';
@@ -171,13 +171,17 @@ export class ShardHead {
     this.#countSeries();
   }
 
-  /** May be called at any time. A running change notices the new incarnation and ends. */
-  deleteAll(): void {
+  /**
+   * May be called at any time, and takes effect at once. A running change notices the new incarnation and ends. Resolves
+   * when the memory is free.
+   */
+  deleteAll(): Promise<void> {
     this.incarnation++;
-    this.forget();
+    const freeing = this.#drop();
     this.#gone = [];
     this.#isCutOpen = false;
     this.#deps.snapshotter.forget();
+    return inSlices(freeing, this.#deps.pace());
   }
 
   async makeSnapshot(payload: ByteWriter): Promise<void> {
@@ -209,10 +213,15 @@ export class ShardHead {
   }
 
   forget(): void {
-    this.#deps.head.dropShard(this.#shard);
+    atOnce(this.#drop());
+  }
+
+  #drop(): Steps<void> {
+    const freeing = this.#deps.head.dropShard(this.#shard);
     this.#deps.exemplars.dropShard(this.#shard);
     this.metadata.clear();
     this.#countSeries();
+    return freeing;
   }
 
   #countSeries(): void {

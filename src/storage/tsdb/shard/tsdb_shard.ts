@@ -437,9 +437,9 @@ export class TsdbShard implements ShardStore {
     if (this.isRetired) throw splitError();
     blocks.copies.lastDeletion = 0;
     this.#deps.pastChanges.note(0, this.#deps.clock.nowMs());
-    this.#head.deleteAll();
+    const freed = this.#head.deleteAll();
     this.#writer.beginErase();
-    await this.#writer.erase();
+    await Promise.all([this.#writer.erase(), freed]);
     await blocks.settle();
   }
 
@@ -452,7 +452,7 @@ export class TsdbShard implements ShardStore {
       await this.flushIfDue(nowMs);
       // No compaction while the disk fails: it could persist part of a deletion that is not durable yet.
       // A day is not over while a lagging sender still fills it.
-      const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeMs(this.shard) + blockRangeMs);
+      const presentMs = Math.min(nowMs, this.#time.horizonMs, head.minTimeBoundMs(this.shard) + blockRangeMs);
       let rounds = 0;
       while (!this.isCompactionDue && !commit.isInTrouble && (await blocks.compact(presentMs)))
         this.isCompactionDue = ++rounds >= compactionsMax;

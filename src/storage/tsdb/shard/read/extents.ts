@@ -22,7 +22,7 @@ export function extentsOf(shard: number, head: HeadStore, blocks: BlockSet): Ext
     .allHeaders()
     .toSorted(compareBlocks)
     .flatMap((header) => blockExtents(header, hiding, blocks.storage.shareOf(header)?.fraction));
-  const inOrder = { minTimeMs: head.minTimeMs(shard), maxTimeMs: head.maxTimeMs(shard) };
+  const inOrder = { minTimeMs: head.minTimeBoundMs(shard), maxTimeMs: head.maxTimeMs(shard) };
   const inMemory = [inOrder, head.timesBelowFloor(shard)].flatMap(({ minTimeMs, maxTimeMs }) =>
     headExtents(shard, head, minTimeMs, maxTimeMs),
   );

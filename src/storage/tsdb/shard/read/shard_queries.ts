@@ -147,7 +147,7 @@ function headExpiries(
   fromMs: number,
 ): readonly Tombstone[] {
   if (rules.expiries(fromMs).length === 0) return [];
-  const oldestMs = Math.min(head.minTimeMs(shard), head.timesBelowFloor(shard).minTimeMs);
+  const oldestMs = Math.min(head.minTimeBoundMs(shard), head.timesBelowFloor(shard).minTimeMs);
   return rules.expiries(Math.max(fromMs, oldestMs));
 }
 

@@ -7,7 +7,7 @@ export function statsOfShard(shard: number, { head, blocks }: ShardParts, walByt
   const { series, samples } = head.stats(shard);
   const outOfOrder = head.timesBelowFloor(shard);
   const flushed = blocks.stats();
-  const headMinTimeMs = Math.min(head.minTimeMs(shard), outOfOrder.minTimeMs);
+  const headMinTimeMs = Math.min(head.minTimeBoundMs(shard), outOfOrder.minTimeMs);
   return {
     series,
     samples: samples + flushed.samples,

@@ -435,7 +435,7 @@ class EngineStoreDirectory implements StoreDirectory {
   headTimes(): { readonly minMs: number; readonly maxMs: number } {
     let [minMs, maxMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];
     for (const shard of this.#shards.keys()) {
-      minMs = Math.min(minMs, this.#head.minTimeMs(shard));
+      minMs = Math.min(minMs, this.#head.minTimeBoundMs(shard));
       maxMs = Math.max(maxMs, this.#head.maxTimeMs(shard));
     }
     return { minMs, maxMs };
