@@ -35,7 +35,9 @@ const reportIntervalMs = { quiet: 10_000, shortOfCpu: 3_000 } as const;
 const calmAfterMs = 30_000;
 /** A shorter shortage is a burst of work, such as a start or a heavy query. */
 const shortageShownAfterMs = 20_000;
-/** A node's own start, with its WAL replay, may starve it for longer than that. */
+/** Heavy queries, or the flush that all nodes begin at the same time, can take all spare CPU for minutes and delay nothing. */
+const shortageLastsAfterMs = 300_000;
+/** A node's own start, with its WAL replay, may starve it for longer than `shortageShownAfterMs`. */
 const stretchShownAfterMs = 60_000;
 /** Of fewer members, none is outnumbered by its peers. */
 const membersMin = 3;
@@ -167,6 +169,12 @@ export class NodeHealth {
   get starvedNodes(): number {
     const { nodes, sinceMs } = this.#shortage;
     return this.isShortOfCpu && this.#deps.clock.monotonicMs() - sinceMs >= shortageShownAfterMs ? nodes : 0;
+  }
+
+  get isShortageLasting(): boolean {
+    return (
+      this.isShortOfCpu && this.#deps.clock.monotonicMs() - this.#shortage.sinceMs >= shortageLastsAfterMs
+    );
   }
 
   /** A node that has stretched its timeouts on its own. A shortage of the whole cluster is reported once, as `cpu_short`. */

@@ -12,6 +12,8 @@ export interface ClusterFacts {
   readonly sick?: readonly HealthRecord[];
   /** 0 unless the cluster is short of CPU. */
   readonly starvedNodes?: number;
+  /** The shortage has lasted for five minutes. */
+  readonly isShortageLasting?: boolean;
   /** Active members that gossip does not know: down for over a day, or since all nodes restarted. */
   readonly unseen?: readonly string[];
   /** For members that gossip does not know. */

@@ -88,6 +88,7 @@ export class ClusterStatus {
       nowMs: clock.nowMs(),
       sick: cluster.health.records,
       starvedNodes: cluster.health.starvedNodes,
+      isShortageLasting: cluster.health.isShortageLasting,
       unseen: expected.filter(({ id, status }) => status !== 'drained' && !known.has(id)).map(({ id }) => id),
       unlisted: unlisted.map(({ meta }) => meta.id).filter((id) => expected.some((one) => one.id === id)),
       maintenanceUntil: (id) => maintenanceUntil(cluster, id, clock),

@@ -131,3 +131,13 @@ test('a cluster has outgrown its shards when its workers outnumber them', () => 
   assert.deepEqual(problemsOf(50, 1024), []);
   assert.deepEqual(problemsOf(5, 128, 1), [], 'four nodes have just joined');
 });
+
+test('a shortage of CPU that delays nothing is shown only when it lasts', () => {
+  const overloaded = { node: 'a', code: 'overloaded', severity: 'warning', message: 'Late' } as const;
+  assert.deepEqual(found({}, { starvedNodes: 3 }), []);
+  assert.deepEqual(found({}, { starvedNodes: 3, isShortageLasting: true }), ['warning cpu_short']);
+  assert.deepEqual(found({ problems: [overloaded] }, { starvedNodes: 3 }), [
+    'warning cpu_short',
+    'warning overloaded a',
+  ]);
+});

@@ -13,7 +13,7 @@ export function verdictOf(facts: ClusterFacts): Verdict {
   const ofNodes = [...reported.values()].map((same) =>
     explained(same[0] as Problem, 'node', [...new Set(same.map(({ node }) => node))]),
   );
-  const all = withCpuShortage([...ofCluster, ...ofNodes], facts.starvedNodes ?? 0);
+  const all = withCpuShortage([...ofCluster, ...ofNodes], facts);
   const { error = [], warning = [] } = Object.groupBy(all, ({ severity }) => severity);
   const counts = Object.entries({ error, warning })
     .filter(([, { length }]) => length > 0)
@@ -22,14 +22,29 @@ export function verdictOf(facts: ClusterFacts): Verdict {
   return { state: problems[0]?.severity ?? 'ok', summary: counts.join(', ') || 'all is well', problems };
 }
 
-/** A shortage of CPU replaces the stalled and unresponsive nodes that it causes, so that the operator sees one problem. */
-function withCpuShortage(problems: StatusProblem[], starvedNodes: number): StatusProblem[] {
-  if (starvedNodes === 0) return problems;
+/** The problems that show that work is late. */
+const delayCodes: readonly string[] = [
+  'node_stalled',
+  'node_unresponsive',
+  'worker_unavailable',
+  'overloaded',
+];
+
+/**
+ * A shortage of CPU replaces the stalled and unresponsive nodes that it causes, so that the operator sees one problem.
+ * Heavy queries take all spare CPU but yield to other work, so a shortage that delays nothing is shown only when it lasts.
+ */
+function withCpuShortage(
+  problems: StatusProblem[],
+  { starvedNodes = 0, isShortageLasting = false }: ClusterFacts,
+): StatusProblem[] {
+  const delaysWork = problems.some(({ code }) => delayCodes.includes(code));
+  if (starvedNodes === 0 || !(delaysWork || isShortageLasting)) return problems;
   const stalled = problems.filter(({ code }) => code === 'node_stalled');
   const late = problems.filter(({ code }) => code === 'node_unresponsive');
   const nodes = late.flatMap((one) => one.nodes);
   const unknown = nodes.length === 0 ? '' : `. The other problems of ${nodes.join(', ')} are unknown`;
-  const message = `The cluster is short of CPU: ${starvedNodes} nodes wait for a CPU for over half of the time, so scrapes, rules and writes are late${unknown}`;
+  const message = `The cluster is short of CPU: ${starvedNodes} nodes wait for a CPU for over half of the time, so scrapes, rules and writes ${delaysWork ? 'are' : 'may be'} late${unknown}`;
   return [
     explained(
       { code: 'cpu_short', severity: stalled.length > 0 ? 'error' : 'warning', message },
