@@ -17,6 +17,8 @@ export class Members {
   readonly #gossip: Membership;
   readonly #node: GroupNode;
   readonly #unlisted: UnlistedData;
+  /** An index of the committed list, because the cluster view asks for the status of every member. */
+  #statuses: { members: readonly ControlMember[]; byId: ReadonlyMap<string, MemberStatus> } | undefined;
 
   constructor(gossip: Membership, node: GroupNode, unlisted: UnlistedData) {
     this.#gossip = gossip;
@@ -63,7 +65,10 @@ export class Members {
    * names it: if it stopped now, queries would warn about its data until it returned.
    */
   statusOf(id: string): MemberStatus {
-    const status = this.committed().find((member) => member.id === id)?.status ?? 'active';
+    const members = this.committed();
+    if (this.#statuses?.members !== members)
+      this.#statuses = { members, byId: new Map(members.map((one) => [one.id, one.status])) };
+    const status = this.#statuses.byId.get(id) ?? 'active';
     const seen = this.get(id);
     return status === 'drained' && seen !== undefined && this.hasUnlistedData(seen) ? 'draining' : status;
   }
