@@ -15,7 +15,6 @@ export {
   emptyPointer,
 } from './control/bucket_entries.ts';
 export {
-  type ClusterVersion,
   clusterVersions,
   memberHasVersion,
   version04,

@@ -40,7 +40,6 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
         table.shards.some(({ owner, inSync }) => owner === self && inSync.includes(id)),
     ),
     unlisted: unlisted.map(({ meta }) => meta.id),
-    version: cluster.members.version,
     policy: inForce?.policy,
     history: inForce && historyOf(inForce),
     copies: largestOfOthers(cluster, 'copies'),

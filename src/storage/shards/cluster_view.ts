@@ -3,14 +3,7 @@
  * it when it is stale.
  */
 
-import {
-  type ClusterVersion,
-  clusterVersions,
-  emptyTable,
-  type ShardTable,
-  sampleEpoch,
-  splitCount,
-} from '../../cluster/index.ts';
+import { emptyTable, type ShardTable, sampleEpoch, splitCount } from '../../cluster/index.ts';
 import { type Clock, CodedError, type Timer } from '../../lib/base/index.ts';
 import {
   type Assignment,
@@ -230,11 +223,6 @@ export class ClusterView {
 
   get policy(): Policy {
     return this.#state.policy ?? emptyPolicy;
-  }
-
-  /** Whether every member, including those that are down, understands the formats of this release. */
-  hasVersion(version: ClusterVersion): boolean {
-    return (this.#state.version ?? Number.POSITIVE_INFINITY) >= clusterVersions[version];
   }
 
   /** Whether the cluster has no other member, up or down. */

@@ -52,8 +52,6 @@ export interface ClusterState extends UnorderedWrites {
   readonly pendingLosses?: readonly KnownGap[];
   /** The listeners of the other nodes that have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
-  /** The committed cluster version. Absent: that of this release. */
-  readonly version?: number;
   /** The policy in force, if any. */
   readonly policy?: Policy | undefined;
   /** The retention and downsampling of the policy in force. */
