@@ -58,6 +58,7 @@ async function* trial(series: number, build: (site: Site) => Promise<System>): A
   const limits = {
     nodeLimitBytes: Math.round(numberIn('GIB', 7, 0.5) * 2 ** 30),
     workers: numberIn('WORKERS', 2, 1),
+    shards: numberIn('SHARDS', 32, 4),
   };
   await using scope = new AsyncDisposableStack();
   const nodes = scope.adopt(new TestNodes(), (all) => all.close());

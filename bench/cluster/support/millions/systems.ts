@@ -15,6 +15,7 @@ export interface Site {
   readonly pagerUrl: string;
   readonly nodeLimitBytes: number;
   readonly workers: number;
+  readonly shards: number;
 }
 
 /** Its processes are not started yet. */
@@ -67,7 +68,7 @@ const alertmanagerOf = (site: Site, routes: string): Promise<Server> =>
   ]);
 
 async function threeNodes(site: Site): Promise<System> {
-  const { nodes, fleet, nodeLimitBytes: limitBytes, workers } = site;
+  const { nodes, fleet, nodeLimitBytes: limitBytes, workers, shards } = site;
   const { rules, routes } = writeAlerting(site);
   nodes.file('prometheus.yml', JSON.stringify({ ...fleet.configuration, rule_files: [rules] }));
   const flags = [
@@ -75,6 +76,7 @@ async function threeNodes(site: Site): Promise<System> {
     `--alertmanager.config.file=${routes}`,
     `--memory.limit=${limitBytes}B`,
     `--workers=${workers}`,
+    `--cluster.shards=${shards}`,
     '--query.cache-size=0',
   ];
   const servers = await nodes.addCluster(3, () => ({ flags }));
