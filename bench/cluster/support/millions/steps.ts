@@ -128,6 +128,7 @@ export const steps: Readonly<Record<string, Step>> = {
         run.fleet,
         run.system.servers.map(({ url }) => url),
       );
+      await statusClears(run);
       yield { figure: 'memory', value: run.watch.sample().bytes / 1e9, unit: 'GB' };
     },
   },
