@@ -29,6 +29,8 @@ const requestBytes = 32 * 1024;
  * so a busy worker starts fewer scrapes.
  */
 const turnWindow = { targetMs: 50, min: 32 * requestBytes, max: 1_024 * requestBytes };
+/** A target's first body takes about this many times the CPU of a later one, because all its series are new to the cache. */
+const firstBodyFactor = 8;
 /** A scrape may wait for several intervals without losing its place, so that all targets of an overloaded job are scraped equally often. */
 const waitMaxMs = 5 * 60_000;
 /** Every job may grow by 1 MiB even on a full node, so that a small job can always start. */
@@ -46,6 +48,11 @@ const creations = { capacity: { size: creationBytes }, flowEntriesMin: 1, stalle
 export interface ScrapeTicket extends Ticket {
   /** Ends its turn, so that a target that is slow to respond delays no other. */
   sent(): void;
+  /**
+   * Takes another turn, to parse so many bytes of a target's first body without a pause. After a start or a takeover,
+   * hundreds of those can arrive together. Undefined if it need not wait. Rejects with the signal's reason.
+   */
+  awaitFirstParse(bytes: number, signal: AbortSignal | undefined): Promise<void> | undefined;
   /** Waits until the scrape may create many series. It keeps that place until it leaves. Rejects with the signal's reason. */
   awaitCreation(signal: AbortSignal | undefined): Promise<void>;
   isAwaitingCreation(): boolean;
@@ -56,7 +63,7 @@ export interface JobAdmission {
   readonly job: string;
   /** Waits until the scrape may be sent, and reserves the memory for a body of that size. Rejects with OverloadError or the signal's reason. */
   enter(bodyBytes: number, signal: AbortSignal): ScrapeTicket | Promise<ScrapeTicket>;
-  /** The number of its scrapes that are due, and have not been sent. */
+  /** The number of its scrapes that wait to be sent, or for their first parse. */
   waiting(): number;
   /** Reserves memory, without waiting, for a scrape that this node fetches for another node. */
   enterForPeer(): Ticket;
@@ -137,6 +144,13 @@ export class ScrapeAdmission {
       grow,
       resize,
       sent: () => this.#leaveAfterTurn(turn),
+      awaitFirstParse: (bytes, signal) => {
+        const work = { source, cost: firstBodyFactor * bytes };
+        const leaveLater = (parsing: Ticket): void => this.#leaveAfterTurn(parsing);
+        const parsing = this.#turns.tryEnter(work);
+        if (parsing !== undefined) return void leaveLater(parsing);
+        return this.#turns.enter(work, Number.POSITIVE_INFINITY, signal).then(leaveLater);
+      },
       isAwaitingCreation: () => isCreationWanted && creation === undefined,
       awaitCreation: async (signal) => {
         isCreationWanted = true;

@@ -312,6 +312,26 @@ test('a target whose series change all the time does not grow the cache', async 
   });
 });
 
+test('first responses that arrive together are parsed two at a time, and later ones at once', async () => {
+  const body = Array.from({ length: 4500 }, (_, i) => `a{i="${i}"} 1\n`).join('');
+  const loops = await Promise.all(
+    Array.from({ length: 6 }, () => loopOver('h:1', scrapeConfig(), { client: clientOf([body, body]) })),
+  );
+  const job = new ScrapeAdmission(systemClock).ofJob('job');
+  const { signal } = new AbortController();
+  const mostInOneTurn = async (timestampMs: number): Promise<number> => {
+    const tickets = await Promise.all(loops.map(() => job.enter(0, signal)));
+    for (const ticket of tickets) ticket.leave();
+    const turns: number[] = [];
+    let turn = 0;
+    for (const [i, loop] of loops.entries())
+      void loop.scrape(timestampMs, signal, tickets[i]).then(() => turns.push(turn));
+    for (; turns.length < loops.length; turn++) await new Promise((resolve) => setImmediate(resolve));
+    return turns.filter((one) => one === turns[0]).length;
+  };
+  assert.deepEqual([await mostInOneTurn(1000), await mostInOneTurn(2000)], [2, 6]);
+});
+
 test('a large exposition yields to the event loop, and can be cancelled between its pieces', async () => {
   const small = 'a 1\nb 1\n';
   const large = `${small}${'c{x="y"} 1 5\n'.repeat(300_000)}`;

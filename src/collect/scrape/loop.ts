@@ -284,6 +284,9 @@ export class ScrapeLoop {
     this.#lastBodyBytes = body.length;
     const isDisplaced = this.#deps.placement?.() !== this.#lastPlacement;
     if (isDisplaced && this.#lastKept > fewSeriesMax) await run.ticket?.awaitCreation(run.signal);
+    const isFirst = this.#cache.entryCount === 0 && body.length > 0;
+    const turn = isFirst && run.ticket?.awaitFirstParse(Math.min(body.length, bytesAtOnce), run.signal);
+    if (turn) await turn;
     const collector = this.#collector(timestampMs);
     if (contentType === this.#format?.contentType && this.#template?.take(body, collector) === true)
       return this.#finish(collector, timestampMs, startedAtMs, body.length);

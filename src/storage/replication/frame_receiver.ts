@@ -1,6 +1,6 @@
 /** Stores the frames that a ShardActor receives: from the owner, or from a node that hands off to the owner. */
 
-import { ByteReader, CodedError, type Logger } from '../../lib/base/index.ts';
+import { ByteReader, CodedError, delay, type Logger } from '../../lib/base/index.ts';
 import { actorErrorCodes } from '../shards/index.ts';
 import { type BlockCopy, hasStamp, readStampVector, type ShardStore } from '../tsdb/index.ts';
 import { BlockReceiver, blockOriginOf, warnUnstored } from './block_receiver.ts';
@@ -10,6 +10,8 @@ import { isStale } from './stale_frame.ts';
 
 /** A replica that was down for long receives thousands of records at once; other work gets a turn after this many. */
 const appendsAtOnce = 250;
+/** Other work also gets a turn after this time, because a record that creates a thousand series takes milliseconds. */
+const sliceMs = 20;
 /** A stream remembers every series that it has defined. It is restarted at this many, or this multiple of the active ones. */
 const knownSeriesMin = 10_000;
 const knownPerActiveMax = 4;
@@ -53,7 +55,13 @@ export class FrameReceiver {
     const stored: Promise<boolean>[] = [];
     let status: FrameStatus = 'ok';
     let isUnknown = false;
+    const { clock } = this.#deps;
+    let sliceEndMs = clock.monotonicMs() + sliceMs;
     for (const frame of frames) {
+      if (frame !== first && clock.monotonicMs() > sliceEndMs) {
+        await delay(clock, 0);
+        sliceEndMs = clock.monotonicMs() + sliceMs;
+      }
       if (blockKinds.has(frame.kind))
         status = await this.#blocks.take(frame, 0, {
           origin: blockOriginOf(frame),
