@@ -97,6 +97,17 @@ test('what one worker has reserved is not free for another, and counts once when
   assert.equal(fits(b, 'query', 23), true);
 });
 
+test('only a worker with large buffers is tidied', () => {
+  const { a, clock, process } = workers();
+  const tidy = (buffers: number): string[] => {
+    process.buffers = buffers;
+    a.tidy();
+    clock.advance(2_000);
+    return process.calls.splice(0);
+  };
+  assert.deepEqual([tidy(100), tidy(300)], [[], ['collect', 'trim']]);
+});
+
 test('responses that are still arriving stay reserved while their read grows', () => {
   const { a, b } = workers();
   const read = reserve(a);

@@ -57,6 +57,8 @@ const backgroundCollectionMs = 1_500;
  * margin.
  */
 const trimmedShare = 1 / 8;
+/** The buffers of about 600,000 series. */
+const tidiedBytesMin = 256 * 2 ** 20;
 
 /**
  * How much of the memory that queries still hold counts as free for other work. That is two margins up to 92% of the limit, and
@@ -364,6 +366,16 @@ export class MemoryAccount implements MemoryUse {
     if (takenBytes > 0 || this.#queryGarbageBytes < garbageShare * marginBytes(limitBytes)) return;
     this.#queryGarbageBytes = 0;
     if (this.#read().usedBytes <= limitBytes / 2) return;
+    this.#process.collectLater?.();
+    this.#trimLater();
+  }
+
+  /**
+   * Frees the garbage of a thread that holds many series. A steady worker allocates so little that V8 may not collect for a
+   * long time, so the caches of targets and replicas that have moved away would stay resident.
+   */
+  tidy(): void {
+    if (this.#process.bufferBytes() < tidiedBytesMin) return;
     this.#process.collectLater?.();
     this.#trimLater();
   }

@@ -9,12 +9,17 @@ import {
   Problems,
   type Registry,
   refusalReporter,
+  repeat,
 } from '../../lib/base/index.ts';
 import { labelCache } from '../../lib/model/index.ts';
 import type { NodeMemory } from '../../lib/promql/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { headSeriesBytes, SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
 import { bodyMemory, type MemoryAccount, type MemorySettings, memoryAccount } from '../memory_account.ts';
+import { maintainLabelCache } from './label_cache_upkeep.ts';
+
+/** Each round costs a large worker a full garbage collection. */
+const tidyIntervalMs = 120_000;
 
 interface MemoryGuard {
   readonly quotas: SeriesQuotas;
@@ -69,6 +74,22 @@ export function guardMemory(
     scrapeMemory: { bodies: bodyMemory(memory, layout.workers), use: memory },
     reserve,
     quotas,
+  };
+}
+
+/** Empties the label cache and frees the garbage now and then. */
+export function maintainMemory(
+  memory: MemoryAccount | undefined,
+  settings: MemorySettings,
+  deps: { readonly clock: Clock; readonly registry: Registry },
+): { stop(): void } {
+  const labels = maintainLabelCache(settings, deps);
+  const tidying = memory && repeat(deps.clock, tidyIntervalMs, () => memory.tidy());
+  return {
+    stop(): void {
+      labels.stop();
+      tidying?.cancel();
+    },
   };
 }
 

@@ -113,8 +113,7 @@ import {
   type StoreSettings,
 } from '../../storage/tsdb/index.ts';
 import type { LedgerTable } from '../read_ledger.ts';
-import { maintainLabelCache } from './label_cache_upkeep.ts';
-import { guardMemory, slackOf } from './memory_guard.ts';
+import { guardMemory, maintainMemory, slackOf } from './memory_guard.ts';
 
 /** A worker's startup settings; survives a structured clone. */
 export interface WorkerSettings {
@@ -295,7 +294,7 @@ export async function startWorker(
   for (const register of callHandlers) register(all);
   system.spawn(workerProps(all), workerName);
   const stoppable = [remoteStorage, parts.repair, connections, handOver, router, replication, antiEntropy];
-  const upkeep = maintainLabelCache(settings, shared);
+  const upkeep = maintainMemory(memory, settings, shared);
   return async () => {
     for (const part of [...stoppable, upkeep, bucket, parts.splitter]) part.stop();
     await system.shutdown(shutdownDeadlineMs);
