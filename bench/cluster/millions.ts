@@ -56,7 +56,7 @@ async function* trial(series: number, build: (site: Site) => Promise<System>): A
   const planned = chosenSteps(series);
   const intervalMs = 1000 * numberIn('INTERVAL', 60, 4);
   const limits = {
-    nodeLimitBytes: Math.round(numberIn('GIB', 7, 0.5) * 2 ** 30),
+    nodeLimitBytes: Math.round(numberIn('GIB', 8, 0.5) * 2 ** 30),
     workers: numberIn('WORKERS', 2, 1),
     shards: numberIn('SHARDS', 32, 4),
   };

@@ -141,6 +141,9 @@ export const steps: Readonly<Record<string, Step>> = {
       // The second scrape of a target fills its caches. With a history, that belongs to the flush.
       if (run.historyEndMs === undefined) await scrapedSince(run, Date.now());
       await statusClears(run);
+      const isHeld = run.watch.problems.has('worker_unavailable');
+      if (isCluster(run))
+        yield { figure: 'a worker was unavailable', value: Number(isHeld), unit: '', max: 0 };
     },
   },
   flush: {
