@@ -90,6 +90,7 @@ export function markerAccess({
         {
           ...request,
           stepMs: 0,
+          isOneOff: true,
           ...(isNewestOnly && { newestAt: { firstMs: request.toMs, stepMs: 1, steps: 1 } }),
         },
         { timeoutMs: readDeadlineMs },

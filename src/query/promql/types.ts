@@ -50,6 +50,8 @@ export interface SelectRequest {
   readonly pace?: Pace;
   /** A storage part calls this, which throws, instead of pausing between series that must be read at one instant. */
   readonly onTooLarge?: (() => never) | undefined;
+  /** The request will not recur, so this thread's shards do not cache the label sets that it reads. */
+  readonly isOneOff?: boolean;
   /** Wraps the read of each shard, for measurement. Used by sharded storages only. */
   readonly readShard?: (
     shard: number,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Pace } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { Labels, PartMemory, PastChanges, WriteBatchBuilder } from '../../lib/model/index.ts';
+import { Labels, labelCache, PartMemory, PastChanges, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { ShardGroups } from '../../storage/shards/index.ts';
 import { openStoreDirectory } from '../../storage/tsdb/index.ts';
 import { storeOptions } from '../../storage/tsdb/testing/fixtures.ts';
@@ -38,6 +38,23 @@ test('a large selection pauses between shards, and reports a replica that is rem
   };
   assert.deepEqual(await select(() => undefined), [44_000, undefined]);
   assert.deepEqual(await select(() => stores[3]?.deleteAll()), [33_000, [3]]);
+});
+
+test('a repeated selection interns its label sets, unless it is marked as one-off', async (context) => {
+  const clock = new VirtualClock(1000);
+  const options = storeOptions({ openEngine: new MemoryDisk().openEngine, clock });
+  const directory = await openStoreDirectory('', options);
+  context.after(() => directory.close());
+  const store = await directory.openShard(0);
+  const builder = new WriteBatchBuilder();
+  builder.add(Labels.fromRecord({ __name__: 'moved' }), 1000, 1);
+  await store.append(builder.finish(), { epoch: 1, nowMs: 1000 });
+  const view = new ShardsView([store], new Map(), new PastChanges(), new ShardGroups(clock));
+  const interned: boolean[] = [];
+  for (const isOneOff of [true, true, true, false, false])
+    for (const { labels } of await view.select({ matchers: [], fromMs: 0, toMs: 1000, stepMs: 0, isOneOff }))
+      interned.push(labelCache.has(labels));
+  assert.deepEqual(interned, [false, false, false, false, true]);
 });
 
 test('a limited lookup finds the first series of heads and blocks, also where blocks are not in label order', async (context) => {

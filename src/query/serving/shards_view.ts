@@ -101,6 +101,7 @@ export class ShardsView implements LocalShards {
       charge,
       pace,
       onTooLarge,
+      isOneOff: request.isOneOff,
       slice: this.#slice,
       takesNeighbours: true,
     };

@@ -54,6 +54,8 @@ export interface HeadSelectOptions {
   readonly memory?: PartMemory | undefined;
   /** Only these series are read. They have passed the matchers. */
   readonly pinned?: PinnedSeries | undefined;
+  /** The label cache is not used. */
+  readonly isOneOff?: boolean | undefined;
   /** `select` returns undefined if its samples exceed this size while series remain to be read. */
   readonly bytesMax?: number | undefined;
 }
@@ -84,7 +86,7 @@ export class HeadReader {
     matchers: readonly Matcher[],
     fromMs: number,
     toMs: number,
-    { newestAt, skipsBuckets, memory, pinned, bytesMax = Number.POSITIVE_INFINITY }: HeadSelectOptions,
+    { newestAt, skipsBuckets, memory, pinned, isOneOff, bytesMax = Infinity }: HeadSelectOptions,
   ): SeriesColumns[] | undefined {
     const from = Math.max(fromMs, this.#index.table.get(shard, Cell.floorMs));
     const response: SeriesColumns[] = [];
@@ -94,7 +96,7 @@ export class HeadReader {
     const slots = refs === undefined ? this.matches.find(shard, matchers) : this.#slotsOf(refs);
     // True for most shards when a query selects few series.
     if (slots.length === 0) return response;
-    const keepsLabels = refs === undefined && this.matches.mayIntern;
+    const keepsLabels = refs === undefined && isOneOff !== true && this.matches.mayIntern;
     const column = this.#column;
     const arena = new ColumnArena(memory);
     const reader = this.#chunks;
@@ -118,7 +120,7 @@ export class HeadReader {
       }
       this.#samples.read(slot, from, pinnedMs ?? toMs, column, wanted);
       if (column.count === 0) continue;
-      const columns = this.#columns(slot, column, arena);
+      const columns = this.#columns(slot, column, arena, isOneOff);
       response.push(columns);
       bytes += sampleBytes([columns]);
     }
@@ -257,8 +259,8 @@ export class HeadReader {
     return appended;
   }
 
-  #columns(slot: number, column: SampleColumn, arena: ColumnArena): SeriesColumns {
-    const labels = this.#labels(slot);
+  #columns(slot: number, column: SampleColumn, arena: ColumnArena, isOneOff = false): SeriesColumns {
+    const labels = isOneOff ? this.#index.labels(slot) : this.#labels(slot);
     const timestamps = arena.shared(column.times, 0, column.count);
     const values = arena.take(column.count);
     // `set` preserves NaN bit patterns, such as staleness markers.

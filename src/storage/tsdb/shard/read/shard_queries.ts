@@ -41,6 +41,8 @@ export interface SelectOptions {
   /** Paces and cancels the read. Without it the head is read in one step, however large the selection. */
   readonly pace?: Pace | undefined;
   readonly slice?: ShardSlice | undefined;
+  /** The head's label sets are not cached. */
+  readonly isOneOff?: boolean | undefined;
   /** Called, and expected to throw, instead of pausing during the read of the head. */
   readonly onTooLarge?: (() => never) | undefined;
 }
@@ -88,7 +90,7 @@ export function selectFromShard(
   // Most shards have no series of a given selector.
   const isAbsent = options.slice === undefined && head.reader.matches.knownCount(shard, matchers) === 0;
   if (isAbsent && !blocks.mayMatch(matchers, fromMs, toMs)) return [];
-  const { newestAt, skipsBuckets, memory, pace } = options;
+  const { newestAt, skipsBuckets, memory, pace, isOneOff } = options;
   const expiries = rules.expiries(fromMs);
   const pinned = options.slice?.ofHead(matchers);
   const refs = pinned?.refs;
@@ -97,10 +99,8 @@ export function selectFromShard(
     (refs === undefined
       ? head.reader.hasMoreCandidates(shard, matchers, seriesAtOnce(matchers))
       : refs.length > headReadMax.series);
-  const bytesMax = pace && headReadMax.bytes;
-  let newest = hasTooMany
-    ? undefined
-    : head.reader.select(shard, matchers, fromMs, toMs, { newestAt, skipsBuckets, memory, pinned, bytesMax });
+  const wanted = { newestAt, skipsBuckets, memory, pinned, isOneOff, bytesMax: pace && headReadMax.bytes };
+  let newest = hasTooMany ? undefined : head.reader.select(shard, matchers, fromMs, toMs, wanted);
   if (newest === undefined) {
     options.onTooLarge?.();
     return selectSlices(shard, parts, { matchers, fromMs, toMs }, options);
