@@ -1,5 +1,5 @@
 /**
- * The mean CPU time of series and label lookups over 20,000 series in the head: 5,000 of one metric, and the rest under 4,999
+ * The mean CPU time of series and label lookups over 200,000 series in the head: 50,000 of one metric, and the rest under 49,999
  * other names. Each request runs 20 times to warm up, and then 100 times.
  */
 import type { Figure } from '../figure.ts';
@@ -12,7 +12,7 @@ const warmUps = 20;
 const runs = 100;
 
 export default async function* lookups(): AsyncGenerator<Figure> {
-  const quarter = Math.ceil(chosenSeries(20_000) / 4);
+  const quarter = Math.ceil(chosenSeries(200_000) / 4);
   const nameOf = (i: number): string => (i % 4 === 0 ? 'g' : `metric_${(i - (i >> 2)) % (quarter - 1)}`);
   const writes = encodeWrites(quarter * 4, 4, counters, nameOf);
   const requests: Record<string, TimedRequest> = {

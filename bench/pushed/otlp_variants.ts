@@ -1,4 +1,4 @@
-/** The load of `pushed/otlp` with 100 pods and 60 exports, changed in one respect at a time. */
+/** The load of `pushed/otlp` with 1,000 pods and 60 exports, changed in one respect at a time. */
 import type { Figure } from '../figure.ts';
 import { chosenSeries } from '../tsdb/support/size.ts';
 import { seriesPerPod } from './support/otlp_requests.ts';
@@ -13,7 +13,7 @@ const variants: Record<string, Partial<OtlpRun>> = {
 };
 
 export default async function* otlpVariants(): AsyncGenerator<Figure> {
-  const pods = Math.ceil(chosenSeries(20_000) / seriesPerPod);
+  const pods = Math.ceil(chosenSeries(200_000) / seriesPerPod);
   const usual = { pods, rounds: chosenSamples(60), podsPerRequest: 20 };
   for (const [what, change] of Object.entries(variants))
     yield* otlpRun(what, ['1 node'], { ...usual, ...change });

@@ -1,5 +1,5 @@
 /**
- * Remote read and federation of 20,000 float series and of 5,000 native histograms, with 120 samples each in the head: the mean CPU
+ * Remote read and federation of 80,000 float series and of 20,000 native histograms, with 120 samples each in the head: the mean CPU
  * time of five requests after one to warm up, and the peak memory. The run fails if a response differs between programs.
  */
 import { createHash } from 'node:crypto';
@@ -83,7 +83,7 @@ async function bodyOf({ name, url }: Program, { path, init }: Read): Promise<Uin
 }
 
 export default async function* reads(): AsyncGenerator<Figure> {
-  const series = chosenSeries(20_000);
+  const series = chosenSeries(80_000);
   for (const [kind, count, samplesOf, accept] of [
     ['floats', series, counters, 'text/plain'],
     ['histograms', Math.ceil(series / 4), latencies, protobuf],

@@ -1,5 +1,5 @@
 /**
- * Remote write 2.0 with 60 samples per series: 20,000 counters, or a quarter as many native histograms or counters with exemplars.
+ * Remote write 2.0 with 60 samples per series: 200,000 counters, or a quarter as many native histograms or counters with exemplars.
  * Each program receives them, and in a second run also sends them to a destination that discards them. The CPU of sending is
  * the difference. TORCHRING_BENCH_ROWS chooses among `floats`, `native histograms` and `exemplars`.
  */
@@ -20,7 +20,7 @@ import { encodeWrites2, type Load2, protobufMessage, route2 } from './support/wr
 const names = ['Prometheus', '1 node'] as const;
 
 export default async function* remoteWrite2(): AsyncGenerator<Figure> {
-  const [series, rounds] = [chosenSeries(20_000), chosenSamples(60)];
+  const [series, rounds] = [chosenSeries(200_000), chosenSamples(60)];
   yield* measure('floats', { series, rounds, samplesOf: counters });
   yield* measure('native histograms', { series: series / 4, rounds, samplesOf: latencies });
   yield* measure('exemplars', { series: series / 4, rounds, samplesOf: counters, hasExemplars: true });

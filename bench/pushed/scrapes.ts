@@ -1,5 +1,5 @@
 /**
- * Ten targets with 10,000 series together are scraped 30 times, once a second: native histograms of 40 buckets in protobuf,
+ * A hundred targets with 100,000 series together are scraped 30 times, every 5 s: native histograms of 40 buckets in protobuf,
  * classic ones under `convert_classic_histograms_to_nhcb`, and counters with exemplars. CPU is divided by the stored samples,
  * because a scrape may time out. TORCHRING_BENCH_ROWS chooses among the keys of `loads`.
  */
@@ -27,7 +27,7 @@ interface Load {
   readonly hasExemplars?: boolean;
 }
 
-const targets = 10;
+const targets = 100;
 const loads: Record<string, Load> = {
   'native histograms': {
     exposition: nativeHistograms,
@@ -54,7 +54,7 @@ async function* measure(
   what: string,
   { exposition, contentType, settings, hasExemplars }: Load,
 ): AsyncGenerator<Figure> {
-  const bodies = Array.from({ length: chosenSamples(30) }, exposition(chosenSeries(10_000) / targets));
+  const bodies = Array.from({ length: chosenSamples(30) }, exposition(chosenSeries(100_000) / targets));
   // The targets are empty before and after the measurement.
   let pending: Uint8Array[][] = [];
   const server = createServer(({ url = '' }, response) => {
@@ -67,7 +67,7 @@ async function* measure(
     labels: { instance: `pod-${i}`, __metrics_path__: `/${i}` },
   }));
   const config = {
-    scrape_configs: [{ job_name: 'pods', scrape_interval: '1s', static_configs, ...settings }],
+    scrape_configs: [{ job_name: 'pods', scrape_interval: '5s', static_configs, ...settings }],
   };
   const flags = [`--enable-feature=${hasExemplars ? 'exemplar-storage' : 'native-histograms'}`];
   const comparison = new Comparison();

@@ -14,6 +14,7 @@ import { freePorts, peerPath } from '../../../src/lib/base/testing/peer.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { progress } from '../../figure.ts';
 import { startProcess } from '../../peers/process.ts';
+import { numberIn } from '../../peers/variables.ts';
 import { clusterTargets } from './cluster.ts';
 import { serveTargets } from './exporters.ts';
 import { intervalMs, tickOf } from './series.ts';
@@ -39,12 +40,18 @@ export interface Recording {
   readonly requests: readonly WriteRequest[];
 }
 
-/** `scale` is that of `clusterTargets`. */
-export async function recordingOf(scale: number): Promise<Recording> {
-  const file = join(cacheDirectory, `kubernetes-${scale}.v8`);
+/**
+ * `scale` is that of `clusterTargets`. Prometheus divides the series among its `queues` by hash, so with more queues a request
+ * holds fewer series of more targets, and reaches more shards.
+ */
+export async function recordingOf(
+  scale: number,
+  queues: number = numberIn('QUEUES', 8, 1),
+): Promise<Recording> {
+  const file = join(cacheDirectory, `kubernetes-${scale}-${queues}.v8`);
   if (!existsSync(file)) {
     progress(`Recording the requests of Prometheus into ${file}; this takes two minutes`);
-    const recording = await record(scale);
+    const recording = await record(scale, queues);
     await mkdir(dirname(file), { recursive: true });
     await writeFile(`${file}.${process.pid}`, serialize(recording));
     await rename(`${file}.${process.pid}`, file);
@@ -97,7 +104,7 @@ function forEachSample(message: Uint8Array, visit: (sample: Sample) => void): vo
   }
 }
 
-async function record(scale: number): Promise<Recording> {
+async function record(scale: number, queues: number): Promise<Recording> {
   const targets = clusterTargets({ scale, churn: 0, createdMs: Date.now() - 86_400_000 });
   await using scope = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'torchring-bench-recording-'));
@@ -108,8 +115,10 @@ async function record(scale: number): Promise<Recording> {
   const config = {
     global: { scrape_interval: `${intervalMs}ms`, scrape_timeout: `${intervalMs}ms` },
     scrape_configs: scrapeConfigs,
-    // One queue keeps up with this many series. A busy machine must not add more, which would mix the targets differently.
-    remote_write: [{ url, queue_config: { max_shards: 1 }, metadata_config: { send: false } }],
+    // The number is fixed, so that the load of this machine does not change how the targets are mixed.
+    remote_write: [
+      { url, queue_config: { min_shards: queues, max_shards: queues }, metadata_config: { send: false } },
+    ],
   };
   await writeFile(join(directory, 'prometheus.yml'), JSON.stringify(config));
   const [port = 0] = await freePorts(1);

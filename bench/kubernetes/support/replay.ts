@@ -7,7 +7,6 @@ import type { PeerProcess } from '../../peers/process.ts';
 import { withPlacement } from './programs.ts';
 import type { WriteRequest } from './recording.ts';
 
-const connections = 48;
 const deliveryMsMax = 120_000;
 /** Prometheus' `min_backoff` and `max_backoff`. */
 const backoffMs = { min: 30, max: 5_000 };
@@ -16,6 +15,7 @@ const backoffMs = { min: 30, max: 5_000 };
 export async function replay(
   nodes: readonly PeerProcess[],
   requests: readonly WriteRequest[],
+  connections = 48,
 ): Promise<void> {
   const deliveries: Promise<void>[] = [];
   const waiting = requests.entries();

@@ -50,7 +50,7 @@ export const backlog: Load = {
   measures: { 'a request of the backlog': { unit: 'ms' }, 'a small write': { unit: 'ms' } },
   warmUpPhases,
   async prepare() {
-    const recording = await recordingOf(recordingScale);
+    const recording = await recordingOf(recordingScale, 1);
     // One round of scrapes, so that the phases are alike.
     const length = Math.round((recording.requests.length * intervalMs) / recordedMs);
     const warmUpLength = 10 * length;
