@@ -63,6 +63,7 @@ export {
 export { controlName, workerName } from './worker/names.ts';
 export { PeerRequests } from './worker/peer_requests.ts';
 export {
+  entryTimeCall,
   federateCall,
   handleRemoteCalls,
   otlpCall,

@@ -19,6 +19,8 @@ import type {
 const [writing, reading] = [{ deadlineMs: 20_000 }, { deadlineMs: 70_000 }];
 export const writeCall: LocalCall<RemoteWriteRequest, RemoteWriteOutcome> = localCall('remoteWrite', writing);
 export const otlpCall: LocalCall<OtlpRequest, RemoteWriteOutcome> = localCall('otlp', writing);
+/** See `RemoteWrites.entryMs`. */
+export const entryTimeCall: LocalCall<void, number> = localCall('entryTime');
 export const federateCall: LocalCall<FederateSpec, FederateOutcome> = localCall('federate', reading);
 export const readCall: LocalCall<RemoteReadSpec & { id: number }, RemoteReadStart> = localCall(
   'remoteRead',
@@ -39,6 +41,7 @@ export function handleRemoteCalls(deps: Deps): void {
   const reads = new RemoteReads(deps);
   calls.handle(writeCall, (request) => writes.write(request).finally(() => freeBody(request.body)));
   calls.handle(otlpCall, (request) => writes.writeOtlp(request));
+  calls.handle(entryTimeCall, () => writes.entryMs);
   calls.handle(federateCall, (spec, { signal }) => whenServing(() => reads.federate(spec, signal)), bodyOf);
   const start = async (spec: RemoteReadSpec & { id: number }, signal: AbortSignal) => {
     signal.throwIfAborted();

@@ -33,7 +33,13 @@ export interface SizeReport {
     /** The node refuses work for lack of memory. */
     readonly isFull?: boolean;
   };
-  readonly cpu: { readonly limit: number; readonly used: number };
+  /** In cores. */
+  readonly cpu: {
+    readonly limit: number;
+    readonly used: number;
+    /** The routing of writes that one worker does beyond an even share, because a sender's address stays with its worker. */
+    readonly pinned?: number;
+  };
   readonly disk: {
     /** Nodes with the same `id` share a file system. */
     readonly id: string;

@@ -2,7 +2,6 @@
 import {
   bytesPerSeries,
   fillMax,
-  limitsOf,
   memoryRoom,
   type Resource,
   resources,
@@ -12,6 +11,7 @@ import {
 import type { Steps } from '../../lib/base/index.ts';
 import type { CapacityResource, CapacityView, LossOutcome } from '../../server/api/index.ts';
 import { forecastDays } from './disk_forecast.ts';
+import { usableCores } from './pinned_work.ts';
 
 /** Below `telling`, idle work is too large a part of the CPU use to extrapolate it. */
 const cpuShare = { telling: 0.25, max: 0.7 } as const;
@@ -144,7 +144,7 @@ function scarcestOf(scenario: Scenario): CapacityView['scarcest'] {
         node,
         used: scenario.use(node)[resource] / sizes.node(node).capacity[resource],
       })),
-      { resource: 'cpu', node, used: report.cpu.used / limitsOf(report, reports).cores },
+      { resource: 'cpu', node, used: report.cpu.used / usableCores(report, reports) },
     ];
   });
   const most = all.reduce((a, b) => (b.used > a.used ? b : a));
@@ -173,7 +173,7 @@ function suppliesOf(scenario: Scenario, series: number, laterBytes = 0): Supply[
   const disk = Math.max(total('disk'), laterBytes);
   const hasForecast = laterBytes > 0;
   const lastingBytes = hasForecast ? laterBytes : disk;
-  const cores = reports.map((report) => limitsOf(report, reports).cores).sort((a, b) => a - b);
+  const cores = reports.map((report) => usableCores(report, reports)).sort((a, b) => a - b);
   const usedCores = sumOf(reports, ({ cpu }) => cpu.used);
   const cpu = usedCores / Math.min(facts.copies, ids.length);
   const isCpuTelling = series > 0 && usedCores >= cpuShare.telling * sumOf(cores, Number);

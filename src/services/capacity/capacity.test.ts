@@ -11,6 +11,7 @@ import {
 import { atOnce, seededRandom } from '../../lib/base/index.ts';
 import * as assessment from './assessment.ts';
 import { forecastBlocks, secondsUntilFull } from './disk_forecast.ts';
+import { pinnedCores } from './pinned_work.ts';
 import { afterwardsText, capacityProblems, verdictTexts } from './texts.ts';
 
 const assess = (scenario: Scenario) => atOnce(assessment.assess(scenario));
@@ -132,6 +133,21 @@ test('a cluster in which one node refuses work for lack of memory needs a node',
     memory: { ...report.memory, isFull: report.host.id === 'n2' },
   }));
   assert.match(textOf(full), /Add 1 node, or more memory.*no room to spare.*lack of memory: n2/);
+});
+
+test('a node whose writes all enter at one worker is full when that worker is', () => {
+  const withEntryMs = (entryMs: readonly number[]): string =>
+    textOf(
+      scenarioOf(machines(3), shards({ series: 10, bytes: 10 }), (report) => ({
+        ...report,
+        host: { ...report.host, cores: 8 },
+        cpu: { limit: 5, used: 1.8, pinned: pinnedCores([9_000, 0, 0, 0], entryMs, 60_000) },
+      })),
+    );
+  assert.match(withEntryMs([57_000, 0, 0, 0]), /Add 3 nodes.*uses 96% .*one address: n1, n2, n3/);
+  const even = withEntryMs([21_000, 12_000, 13_000, 11_000]);
+  assert.match(even, /No more nodes.*uses 36% /);
+  assert.doesNotMatch(even, /one address/);
 });
 
 test('nodes on one machine count its memory and its disk once', () => {

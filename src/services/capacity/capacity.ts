@@ -30,6 +30,7 @@ import type { CapacityView, NodeCapacityView, NodeLoadView } from '../../server/
 import { assess, zoneLoss } from './assessment.ts';
 import { secondsUntilFull } from './disk_forecast.ts';
 import { MemberEvents } from './member_events.ts';
+import { usableCores } from './pinned_work.ts';
 import { afterwardsText, capacityProblems, verdictTexts } from './texts.ts';
 
 /** Null if the node cannot measure now. */
@@ -258,7 +259,7 @@ function nodeViews(now: Scenario, after: Scenario | undefined): NodeCapacityView
       now: load && {
         ...load,
         cpuCores: now.report(node).cpu.used,
-        cpuLimitCores: limitsOf(now.report(node), now.reports).cores,
+        cpuLimitCores: usableCores(now.report(node), now.reports),
       },
       ...(after && { after: loadOf(after, node) }),
     };

@@ -1,5 +1,5 @@
 /** Measures this node's shards and its machine, and commits a report when they have changed enough to matter. */
-import type { LocalWorkers } from '../../actors/index.ts';
+import { entryTimeCall, type LocalWorkers } from '../../actors/index.ts';
 import {
   type ClusterParts,
   putSizeReport,
@@ -13,6 +13,7 @@ import { backoffMs, type Clock, errorText, type Logger, type Timer } from '../..
 import { callThread } from '../../lib/calls/index.ts';
 import { diskReserveBytes } from '../../storage/shards/index.ts';
 import type { Machine } from './machine.ts';
+import { pinnedCores } from './pinned_work.ts';
 import { type WorkerSizes, workerSizesCall } from './worker_sizes.ts';
 
 const pauseMs = { usual: 15_000, afterTable: 2_000, afterChange: 50 } as const;
@@ -47,6 +48,8 @@ interface Reading {
   readonly series: number;
   readonly memoryBytes: number;
   readonly cpuMs: number;
+  /** By worker. */
+  readonly entryMs: readonly number[];
 }
 
 export class SizeReporter {
@@ -132,11 +135,11 @@ export class SizeReporter {
   async #measure(): Promise<SizeReport | undefined> {
     const { cluster, workers, machine, minFreeBytes } = this.#deps;
     const retention = this.#deps.retention();
-    const all = await Promise.all(
-      Array.from({ length: workers.layout.workers }, async (_, index) =>
-        callThread(workers.get(index), workerSizesCall, retention.keptMs),
-      ),
-    );
+    const threads = Array.from({ length: workers.layout.workers }, (_, index) => workers.get(index));
+    const [all, entryMs] = await Promise.all([
+      Promise.all(threads.map((thread) => callThread(thread, workerSizesCall, retention.keptMs))),
+      Promise.all(threads.map((thread) => callThread(thread, entryTimeCall, undefined))),
+    ]);
     this.#deps.onVacated(sumOf(all, ({ vacatedBytes }) => vacatedBytes));
     const shardCount = cluster.shards.table()?.shards.length;
     if (all[0] === undefined || shardCount === undefined || all.some((one) => one.shardCount !== shardCount))
@@ -147,7 +150,10 @@ export class SizeReporter {
       shardCount,
       shards,
       host: machine.host,
-      ...this.#read(sumOf(shards, ({ series }) => series)),
+      ...this.#read(
+        sumOf(shards, ({ series }) => series),
+        entryMs,
+      ),
       disk: {
         // Directories with quotas are on one device, but report their own sizes.
         id: `${machine.host.id}/${machine.device}/${totalBytes}`,
@@ -171,11 +177,11 @@ export class SizeReporter {
       .filter((one) => one.transferBytes + one.rulesPerMinute > 0);
   }
 
-  #read(series: number): Pick<SizeReport, 'memory' | 'cpu'> {
+  #read(series: number, entryMs: readonly number[]): Pick<SizeReport, 'memory' | 'cpu'> {
     const { machine, workers, clock } = this.#deps;
     const memory = machine.memory();
     const { limit, used } = memory;
-    const now = { atMs: clock.monotonicMs(), series, memoryBytes: used, cpuMs: machine.cpuMs() };
+    const now = { atMs: clock.monotonicMs(), series, memoryBytes: used, cpuMs: machine.cpuMs(), entryMs };
     const recent = [...this.#readings.filter(({ atMs }) => now.atMs - atMs <= cpuPeriodMs), now];
     if (now.atMs - (this.#readings.at(-1)?.atMs ?? -Infinity) >= pauseMs.afterTable) this.#readings = recent;
     const alike = recent.filter(
@@ -187,12 +193,14 @@ export class SizeReporter {
     );
     const [first = now] = recent;
     // The CPU time is spread over at least a minute, so that the busy seconds after a start do not count as load.
-    const cores = (now.cpuMs - first.cpuMs) / Math.max(memoryPeriodMs, now.atMs - first.atMs);
+    const periodMs = Math.max(memoryPeriodMs, now.atMs - first.atMs);
+    const cores = (now.cpuMs - first.cpuMs) / periodMs;
     return {
       memory: { ...memory, used: lowest, isRising },
       cpu: {
         limit: Math.min(machine.cores, workers.layout.workers + 1),
         used: Math.round(cores * 1000) / 1000,
+        pinned: Math.round(pinnedCores(first.entryMs, entryMs, periodMs) * 1000) / 1000,
       },
     };
   }
@@ -231,6 +239,7 @@ function hasChanged(before: SizeReport, now: SizeReport): boolean {
     Math.abs(before.memory.used - now.memory.used) > noise * now.memory.limit ||
     Math.abs((before.memory.free ?? 0) - (now.memory.free ?? 0)) >
       freeNoise * (now.memory.used + (now.memory.free ?? 0)) ||
-    Math.abs(before.cpu.used - now.cpu.used) > noise * now.cpu.limit
+    Math.abs(before.cpu.used - now.cpu.used) > noise * now.cpu.limit ||
+    Math.abs((before.cpu.pinned ?? 0) - (now.cpu.pinned ?? 0)) > noise
   );
 }

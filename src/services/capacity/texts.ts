@@ -1,8 +1,9 @@
 /** The sentences about capacity that the status, `cluster capacity` and the UI share. Pure. */
-import { diskOf, type Scenario, sumOf } from '../../cluster/index.ts';
+import { diskOf, limitsOf, type Scenario, sumOf } from '../../cluster/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
 import type { CapacityView } from '../../server/api/index.ts';
 import type { Assessment, Loss } from './assessment.ts';
+import { usableCores } from './pinned_work.ts';
 
 const names = { memory: 'memory', disk: 'disk space', cpu: 'CPU' } as const;
 const shardsNamedMax = 5;
@@ -76,6 +77,7 @@ export function verdictTexts(
     `The cluster has ${number(series)} series. ${moreSeries === 0 ? 'It has no room to spare for more' : `About ${number(moreSeries)} more fit${assessment.countsCpu ? '' : ' in memory and on disk'}${withHeadroom}`}`,
     assessment.fullNodes.length > 0 &&
       `Nodes that refuse work for lack of memory: ${assessment.fullNodes.join(', ')}`,
+    pinnedText(scenario),
     lossText(nodeLoss, 'node'),
     zoneLoss !== undefined && lossText(zoneLoss, 'zone'),
     forecastText(scenario, assessment),
@@ -94,6 +96,17 @@ export function verdictTexts(
     summary: `${advice}: the cluster has ${count(ids.length, 'node')} and needs ${nodesNeeded}`,
     details: details.filter((text) => text !== false),
   };
+}
+
+function pinnedText(scenario: Scenario): string | false {
+  const { ids, reports } = scenario;
+  const pinned = ids.filter(
+    (id) => usableCores(scenario.report(id), reports) < limitsOf(scenario.report(id), reports).cores,
+  );
+  return (
+    pinned.length > 0 &&
+    `Nodes that cannot use all their cores, because one worker routes the writes of one address: ${pinned.join(', ')}. More cores will not help them: send the writes to more nodes, or from more addresses`
+  );
 }
 
 /** The verdict about a change of the members. */

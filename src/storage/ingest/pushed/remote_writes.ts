@@ -47,6 +47,8 @@ interface Received {
 }
 
 export class RemoteWrites {
+  /** The time that this worker has spent on cutting requests and forwarding their parts. */
+  entryMs = 0;
   readonly #deps: RemoteWritesDeps;
   readonly #sender: PartSender;
   #ownsAll = false;
@@ -116,7 +118,7 @@ export class RemoteWrites {
     const placement = new PartPlacement(view.table, rules, (owner, shard) =>
       router.isOwn(shard) ? undefined : peers.workerOf(owner, shard),
     );
-    const parts = placement.cut(read(), cut);
+    const parts = this.#timed(() => placement.cut(read(), cut));
     let copies: Parts | undefined;
     // A part is needed again only if it has to be resent. That is rare, so cutting the request a second time is cheaper
     // than copying every part in advance.
@@ -130,9 +132,17 @@ export class RemoteWrites {
       const destination = placement.destinations.get(part);
       return destination === undefined
         ? partWriter.write(sender, bytes)
-        : this.#forward({ destination, sender, bytes, cutAgain: () => cutAgain(part) });
+        : this.#timed(() => this.#forward({ destination, sender, bytes, cutAgain: () => cutAgain(part) }));
     });
     return (await Promise.all(tallies)).reduce(sumOf);
+  }
+
+  #timed<T>(work: () => T): T {
+    const { clock } = this.#deps;
+    const startMs = clock.monotonicMs();
+    const result = work();
+    this.entryMs += clock.monotonicMs() - startMs;
+    return result;
   }
 
   async #forward(part: OutgoingPart): Promise<WriteTally> {
