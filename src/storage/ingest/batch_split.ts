@@ -289,7 +289,14 @@ function partsOf(batch: WriteBatch, plan: SplitPlan, memory: ColumnMemory): Batc
       ...(columns.startTimes === undefined ? {} : { startTimes: columns.startTimes.subarray(from, to) }),
       ...(own === undefined
         ? {}
-        : { exemplars: own.map((one) => ({ ...one, ref: plan.placeIn[one.ref] as number })) }),
+        : {
+            exemplars: own.map(({ ref, labels, value, timestampMs }) => ({
+              ref: plan.placeIn[ref] as number,
+              labels,
+              value,
+              timestampMs,
+            })),
+          }),
     };
     return [{ shard, batch: ofPart }];
   });

@@ -48,6 +48,8 @@ const add = fc.record({
   set: fc.nat(2),
   t: fc.nat(30),
   value: fc.nat(2),
+  // A series gets a new ID when it returns to the head, and has none in a replay.
+  generation: fc.nat(2),
 });
 const command = fc.oneof(
   { weight: 20, arbitrary: add },
@@ -57,37 +59,56 @@ const command = fc.oneof(
 
 test('the ring holds what a list of the last ones holds', () => {
   fc.assert(
-    fc.property(fc.array(command, { maxLength: 80 }), fc.constantFrom(0, 10), (steps, blockRangeMs) => {
-      const ring = new ExemplarRing(5);
-      ring.outOfOrderWindowMs = blockRangeMs;
-      const model = new Model();
-      for (const step of steps) {
-        if (step.kind === 'add') {
-          const labels = sets[step.set] as Labels;
-          const one = exemplar(step.t, step.value);
-          assert.equal(ring.add(step.shard, labels, one), model.add(step.shard, labels, one, blockRangeMs));
-        } else if (step.kind === 'resize') {
-          ring.resize(step.max);
-          model.max = step.max;
-          model.kept = step.max === 0 ? [] : model.kept.slice(-step.max);
-        } else {
-          ring.dropShard(step.shard);
-          model.kept = model.kept.filter(({ shard }) => shard !== step.shard);
+    fc.property(
+      fc.array(command, { maxLength: 80, size: 'max' }),
+      fc.constantFrom(0, 10),
+      (steps, blockRangeMs) => {
+        const ring = new ExemplarRing(5);
+        ring.outOfOrderWindowMs = blockRangeMs;
+        const model = new Model();
+        for (const step of steps) {
+          if (step.kind === 'add') {
+            const labels = sets[step.set] as Labels;
+            // Labels of over 72 bytes are stored apart.
+            const one = exemplar(step.t, step.value, 'é'.repeat(1 + 2 * step.t));
+            const id =
+              step.generation === 0
+                ? 0
+                : step.generation * sets.length + ((step.set + step.shard) % sets.length);
+            assert.equal(
+              ring.addOfBatch(step.shard, id, sets, { ref: step.set, ...one }),
+              model.add(step.shard, labels, one, blockRangeMs),
+            );
+          } else if (step.kind === 'resize') {
+            ring.resize(step.max);
+            model.max = step.max;
+            model.kept = step.max === 0 ? [] : model.kept.slice(-step.max);
+          } else {
+            ring.dropShard(step.shard);
+            model.kept = model.kept.filter(({ shard }) => shard !== step.shard);
+          }
+          assert.equal(ring.count, model.kept.length);
+          for (const shard of [0, 1]) {
+            const expected = sets.map((labels) => ({
+              labels,
+              exemplars: model.of(shard, labels).filter(({ timestampMs: t }) => t >= 5 && t <= 25),
+            }));
+            assert.deepEqual(
+              ring.select(shard, [[]], 5, 25),
+              expected.filter(({ exemplars }) => exemplars.length > 0),
+            );
+          }
         }
-        assert.equal(ring.count, model.kept.length);
-        for (const shard of [0, 1]) {
-          const expected = sets.map((labels) => ({
-            labels,
-            exemplars: model.of(shard, labels).filter(({ timestampMs: t }) => t >= 5 && t <= 25),
-          }));
-          assert.deepEqual(
-            ring.select(shard, [[]], 5, 25),
-            expected.filter(({ exemplars }) => exemplars.length > 0),
-          );
-        }
-      }
-    }),
+      },
+    ),
   );
+});
+
+test('a ring keeps its exemplars while it grows', () => {
+  const ring = new ExemplarRing(3_000);
+  const all = Array.from({ length: 4_000 }, (_, t) => exemplar(t, t, `${t}`));
+  for (const one of all) ring.add(1, Labels.empty, one);
+  assert.deepEqual(ring.select(1, [[]], 0, 4_000), [{ labels: Labels.empty, exemplars: all.slice(1_000) }]);
 });
 
 test('a series answers when it passes any of the matcher sets', () => {

@@ -7,13 +7,15 @@
 import {
   type BatchExemplar,
   isExemplarTooLong,
-  Labels,
+  type LabelSets,
+  type Labels,
   type Matcher,
   matchesAll,
 } from '../../../lib/model/index.ts';
 import type { ExemplarMetrics } from './exemplar_metrics.ts';
+import { ExemplarSlots, noSlot, type StoredExemplar } from './exemplar_slots.ts';
 
-export type StoredExemplar = Omit<BatchExemplar, 'ref'>;
+export type { StoredExemplar } from './exemplar_slots.ts';
 
 export interface SeriesExemplars {
   readonly labels: Labels;
@@ -37,34 +39,38 @@ export type ExemplarVerdict = (typeof ExemplarVerdict)[keyof typeof ExemplarVerd
 interface Series {
   shard: number;
   readonly labels: Labels;
-  oldest: Entry | undefined;
-  newest: Entry | undefined;
+  /** Its ID in the shard's WAL, or 0 if it was not added by one. */
+  id: number;
+  /** The slots at the ends of its list. */
+  oldest: number;
+  newest: number;
+  /** The series whose exemplar followed this one's last time. Trying it first saves the cache misses of a lookup. */
+  successor: Series | undefined;
 }
 
-/** A full ring overwrites its entries: new ones would all live long enough to be copied by the garbage collector. */
-interface Entry {
-  series: Series;
-  /** Of the exemplar's labels. */
-  readonly flat: string[];
-  value: number;
-  timestampMs: number;
-  older: Entry | undefined;
-  newer: Entry | undefined;
-}
+const slotsMin = 1_024;
 
 export class ExemplarRing {
   /** How much older than its series' newest an exemplar may be. */
   outOfOrderWindowMs = 0;
   #entriesMax: number;
-  #entries: Entry[] = [];
+  #slots = new ExemplarSlots(0);
+  /** The series of each slot that is in use. */
+  #owners: Series[] = [];
+  /** The series of the last exemplar. */
+  #last: Series | undefined;
   /** Where the next one goes once the ring is full: the place of the oldest. */
   #next = 0;
   /** Each shard's series by the fingerprint of their labels. */
   readonly #shards = new Map<number, Map<number, Series[]>>();
+  /** Each shard's series by their IDs, which saves building and hashing the labels for every exemplar. */
+  readonly #byId = new Map<number, Map<number, Series>>();
   readonly #metrics: ExemplarMetrics | undefined;
   /** This ring's contribution to the gauges. */
   #told = { count: 0, series: 0, max: 0 };
   #seriesCount = 0;
+  /** Since the metrics were last updated. */
+  #appended = 0;
 
   /** `entriesMax`: 0 turns exemplars off. */
   constructor(entriesMax: number, metrics?: ExemplarMetrics) {
@@ -75,32 +81,44 @@ export class ExemplarRing {
 
   /** Exemplars of all shards. */
   get count(): number {
-    return this.#entries.length;
+    return this.#owners.length;
   }
 
   add(shard: number, seriesLabels: Labels, exemplar: StoredExemplar): ExemplarVerdict {
+    const verdict = this.addOfBatch(shard, 0, [seriesLabels], { ref: 0, ...exemplar });
+    this.endBatch();
+    return verdict;
+  }
+
+  /**
+   * `all` are the series of the exemplar's batch, and `id` is that of its own in the shard's WAL. A shard never gives an ID
+   * to another series. Call `endBatch` after the last exemplar.
+   */
+  addOfBatch(shard: number, id: number, all: LabelSets, exemplar: BatchExemplar): ExemplarVerdict {
     if (this.#entriesMax === 0) return ExemplarVerdict.disabled;
     if (isExemplarTooLong(exemplar.labels.flat)) return ExemplarVerdict.tooLong;
-    const known = this.#find(shard, seriesLabels);
-    const verdict = known === undefined ? ExemplarVerdict.ok : this.#judge(known, exemplar);
+    const series = this.#findById(shard, id) ?? this.#find(shard, all.at(exemplar.ref) as Labels);
+    const verdict = this.#judge(series, exemplar);
     if (verdict === ExemplarVerdict.outOfOrder) this.#metrics?.outOfOrder.inc();
     if (verdict !== ExemplarVerdict.ok) return verdict;
-    const isFull = this.#entries.length === this.#entriesMax;
-    if (isFull) this.#unlink(this.#entries[this.#next] as Entry);
-    // A series is closed when its last entry is unlinked.
-    const series =
-      known?.oldest === undefined
-        ? this.#open({ shard, labels: seriesLabels, oldest: undefined, newest: undefined })
-        : known;
-    const entry = entryOf(series, exemplar, isFull ? this.#entries[this.#next] : undefined);
-    link(entry);
-    if (isFull) {
-      this.#entries[this.#next] = entry;
-      this.#next = (this.#next + 1) % this.#entriesMax;
-    } else this.#entries.push(entry);
-    this.#metrics?.appended.inc();
-    this.#tell();
+    const slot = this.#freeSlot();
+    // A series is closed when its last exemplar is unlinked.
+    if (series.oldest === noSlot) this.#open(series);
+    if (series.id !== id) this.#setId(series, id);
+    this.#owners[slot] = series;
+    this.#slots.set(slot, exemplar);
+    this.#link(series, slot);
+    if (this.#last !== undefined && this.#last.successor !== series) this.#last.successor = series;
+    this.#last = series;
+    this.#appended++;
     return ExemplarVerdict.ok;
+  }
+
+  /** Updates the metrics, which would cost as much as storing if it were done for each exemplar. */
+  endBatch(): void {
+    this.#metrics?.appended.inc(this.#appended);
+    this.#appended = 0;
+    this.#tell();
   }
 
   /** The exemplars in `[fromMs, toMs]` of the shard's series that pass all matchers of a set, sorted by labels. */
@@ -110,13 +128,14 @@ export class ExemplarRing {
     fromMs: number,
     toMs: number,
   ): SeriesExemplars[] {
+    const slots = this.#slots;
     const response: SeriesExemplars[] = [];
     for (const { labels, oldest } of this.#seriesOf(shard)) {
       if (!anyOf.some((matchers) => matchesAll(matchers, labels))) continue;
       const exemplars: StoredExemplar[] = [];
-      for (let entry = oldest; entry !== undefined; entry = entry.newer) {
-        const { timestampMs } = entry;
-        if (timestampMs >= fromMs && timestampMs <= toMs) exemplars.push(exemplarOf(entry));
+      for (let slot = oldest; slot !== noSlot; slot = slots.newer[slot] as number) {
+        const timestampMs = slots.times[slot] as number;
+        if (timestampMs >= fromMs && timestampMs <= toMs) exemplars.push(slots.get(slot));
       }
       if (exemplars.length > 0) response.push({ labels, exemplars });
     }
@@ -125,11 +144,12 @@ export class ExemplarRing {
 
   /** Of what there is, the last that fit are kept. */
   resize(entriesMax: number): void {
+    if (entriesMax === this.#entriesMax) return;
     const inOrder = this.#inOrder();
     this.#entriesMax = Math.max(0, entriesMax);
     const gone = Math.max(0, inOrder.length - this.#entriesMax);
-    for (const entry of inOrder.slice(0, gone)) this.#unlink(entry);
-    this.#refill(inOrder.slice(gone));
+    for (const slot of inOrder.slice(0, gone)) this.#unlink(slot);
+    this.#keep(inOrder.slice(gone));
   }
 
   /** Moves the series of `parent` that `isMoved` selects to `child`. */
@@ -143,46 +163,65 @@ export class ExemplarRing {
   }
 
   dropShard(shard: number): void {
-    this.#seriesCount -= this.#seriesOf(shard).length;
-    if (!this.#shards.delete(shard)) return;
-    this.#refill(this.#inOrder().filter(({ series }) => series.shard !== shard));
+    if (!this.#shards.has(shard)) return;
+    for (const series of this.#seriesOf(shard)) this.#close(series);
+    this.#keep(this.#inOrder().filter((slot) => this.#owners[slot]?.shard !== shard));
   }
 
-  #judge({ oldest, newest }: Series, exemplar: StoredExemplar): ExemplarVerdict {
-    if (oldest === undefined || newest === undefined) return ExemplarVerdict.ok;
+  #judge(series: Series, exemplar: StoredExemplar): ExemplarVerdict {
+    const { newest } = series;
+    if (newest === noSlot) return ExemplarVerdict.ok;
     const { timestampMs } = exemplar;
-    const newestMs = newest.timestampMs;
+    const newestMs = this.#slots.times[newest] as number;
     if (timestampMs === newestMs) {
-      const order = compareAtOneTime(exemplar, exemplarOf(newest));
+      const order = compareAtOneTime(exemplar, this.#slots.get(newest));
       if (order === 0) return ExemplarVerdict.duplicate;
       return order < 0 ? ExemplarVerdict.outOfOrder : ExemplarVerdict.ok;
     }
     if (timestampMs > newestMs) return ExemplarVerdict.ok;
     if (timestampMs <= newestMs - this.outOfOrderWindowMs) return ExemplarVerdict.outOfOrder;
     // Among older ones the time alone decides: looking at each would cost too much.
-    const before = lastAtOrBefore(newest, timestampMs);
-    return before?.timestampMs === timestampMs ? ExemplarVerdict.duplicate : ExemplarVerdict.ok;
+    const before = this.#lastAtOrBefore(series, timestampMs);
+    return before !== noSlot && this.#slots.times[before] === timestampMs
+      ? ExemplarVerdict.duplicate
+      : ExemplarVerdict.ok;
   }
 
   #seriesOf(shard: number): Series[] {
     return [...(this.#shards.get(shard)?.values() ?? [])].flat();
   }
 
-  #find(shard: number, labels: Labels): Series | undefined {
-    const alike = this.#shards.get(shard)?.get(labels.fingerprint());
-    return alike?.find((series) => series.labels.equals(labels));
+  #findById(shard: number, id: number): Series | undefined {
+    const guess = this.#last?.successor;
+    return id !== 0 && guess?.id === id && guess.shard === shard ? guess : this.#byId.get(shard)?.get(id);
   }
 
-  #open(series: Series): Series {
+  /** Returns a new series, which is not open yet, if the ring has no exemplar of these labels. */
+  #find(shard: number, labels: Labels): Series {
+    const alike = this.#shards.get(shard)?.get(labels.fingerprint());
+    const known = alike?.find((series) => series.labels.equals(labels));
+    return known ?? { shard, labels, id: 0, oldest: noSlot, newest: noSlot, successor: undefined };
+  }
+
+  #setId(series: Series, id: number): void {
+    const byId = this.#byId.get(series.shard) ?? new Map<number, Series>();
+    byId.delete(series.id);
+    series.id = id;
+    if (id !== 0) this.#byId.set(series.shard, byId.set(id, series));
+  }
+
+  #open(series: Series): void {
     const ofShard = this.#shards.get(series.shard) ?? new Map<number, Series[]>();
     const fingerprint = series.labels.fingerprint();
     ofShard.set(fingerprint, ofShard.get(fingerprint)?.concat(series) ?? [series]);
     this.#shards.set(series.shard, ofShard);
     this.#seriesCount++;
-    return series;
   }
 
   #close(series: Series): void {
+    this.#setId(series, 0);
+    series.successor = undefined;
+    if (this.#last === series) this.#last = undefined;
     const ofShard = this.#shards.get(series.shard) as Map<number, Series[]>;
     const fingerprint = series.labels.fingerprint();
     const others = (ofShard.get(fingerprint) as Series[]).filter((other) => other !== series);
@@ -192,22 +231,67 @@ export class ExemplarRing {
     this.#seriesCount--;
   }
 
-  #unlink({ series, older, newer }: Entry): void {
-    if (older === undefined) series.oldest = newer;
-    else older.newer = newer;
-    if (newer === undefined) series.newest = older;
-    else newer.older = older;
-    if (series.oldest === undefined) this.#close(series);
+  /** The slot for the next exemplar. In a full ring, it is taken from the oldest. */
+  #freeSlot(): number {
+    const { count } = this;
+    if (count < this.#entriesMax) {
+      if (count === this.#slots.capacity)
+        this.#keep(this.#inOrder(), Math.min(this.#entriesMax, Math.max(slotsMin, 2 * count)));
+      return count;
+    }
+    const slot = this.#next;
+    this.#next = (slot + 1) % count;
+    this.#unlink(slot);
+    return slot;
   }
 
-  /** Entries in the order in which they came. */
-  #inOrder(): Entry[] {
-    return [...this.#entries.slice(this.#next), ...this.#entries.slice(0, this.#next)];
+  /** Puts a slot into its series' list, after those that are not newer. */
+  #link(series: Series, slot: number): void {
+    const { times, older, newer } = this.#slots;
+    const before = this.#lastAtOrBefore(series, times[slot] as number);
+    const after = before === noSlot ? series.oldest : (newer[before] as number);
+    older[slot] = before;
+    newer[slot] = after;
+    if (before === noSlot) series.oldest = slot;
+    else newer[before] = slot;
+    if (after === noSlot) series.newest = slot;
+    else older[after] = slot;
   }
 
-  #refill(entries: Entry[]): void {
-    this.#entries = entries;
+  #unlink(slot: number): void {
+    const { older, newer } = this.#slots;
+    const series = this.#owners[slot] as Series;
+    const before = older[slot] as number;
+    const after = newer[slot] as number;
+    if (before === noSlot) series.oldest = after;
+    else newer[before] = after;
+    if (after === noSlot) series.newest = before;
+    else older[after] = before;
+    if (series.oldest === noSlot) this.#close(series);
+  }
+
+  #lastAtOrBefore({ newest }: Series, timestampMs: number): number {
+    const { times, older } = this.#slots;
+    let slot = newest;
+    while (slot !== noSlot && (times[slot] as number) > timestampMs) slot = older[slot] as number;
+    return slot;
+  }
+
+  /** The slots in the order in which their exemplars came. */
+  #inOrder(): number[] {
+    return this.#owners.map((_, at) => (this.#next + at) % this.count);
+  }
+
+  /** Moves these exemplars, in this order, to the start of new slots. */
+  #keep(kept: readonly number[], capacity: number = kept.length): void {
+    const slots = this.#slots.pick(kept, capacity);
+    this.#slots = slots;
+    this.#owners = kept.map((slot) => this.#owners[slot] as Series);
     this.#next = 0;
+    for (const [slot, series] of this.#owners.entries()) {
+      if (slots.older[slot] === noSlot) series.oldest = slot;
+      if (slots.newer[slot] === noSlot) series.newest = slot;
+    }
     this.#tell();
   }
 
@@ -222,45 +306,6 @@ export class ExemplarRing {
     if (now.max !== was.max) metrics.max.inc(now.max - was.max);
     this.#told = now;
   }
-}
-
-/** An entry that is yet to be linked. */
-function entryOf(
-  series: Series,
-  { labels, value, timestampMs }: StoredExemplar,
-  unused: Entry | undefined,
-): Entry {
-  const { flat } = labels;
-  if (unused?.flat.length !== flat.length)
-    return { series, flat: flat.slice(), value, timestampMs, older: undefined, newer: undefined };
-  for (let i = 0; i < flat.length; i++) unused.flat[i] = flat[i] as string;
-  unused.series = series;
-  unused.value = value;
-  unused.timestampMs = timestampMs;
-  return unused;
-}
-
-function exemplarOf({ flat, value, timestampMs }: Entry): StoredExemplar {
-  return { labels: Labels.fromSortedFlat(flat.slice()), value, timestampMs };
-}
-
-/** Puts an entry into its series' list, after those that are not newer. */
-function link(entry: Entry): void {
-  const { series, timestampMs } = entry;
-  const older = lastAtOrBefore(series.newest, timestampMs);
-  const newer = older === undefined ? series.oldest : older.newer;
-  entry.older = older;
-  entry.newer = newer;
-  if (older === undefined) series.oldest = entry;
-  else older.newer = entry;
-  if (newer === undefined) series.newest = entry;
-  else newer.older = entry;
-}
-
-function lastAtOrBefore(newest: Entry | undefined, timestampMs: number): Entry | undefined {
-  let entry = newest;
-  while (entry !== undefined && entry.timestampMs > timestampMs) entry = entry.older;
-  return entry;
 }
 
 /** By value, then by labels; NaN after all others. */

@@ -509,14 +509,14 @@ export class HeadAppender {
         continue;
       }
       const { labels, value, timestampMs } = exemplar satisfies BatchExemplar;
-      const series = batch.series.at(exemplar.ref) as Labels;
-      const verdict = this.#exemplars.add(place.shard, series, { labels, value, timestampMs });
+      const verdict = this.#exemplars.addOfBatch(place.shard, id, batch.series, exemplar);
       if (verdict === ExemplarVerdict.ok) this.#takenExemplars.push({ id, labels, value, timestampMs });
       else if (verdict === ExemplarVerdict.outOfOrder || verdict === ExemplarVerdict.tooLong) {
         outcome.exemplarsRefused++;
         if (verdict === ExemplarVerdict.outOfOrder) outcome.exemplarsOutOfOrder++;
       }
     }
+    this.#exemplars.endBatch();
   }
 
   #grow(count: number): void {
