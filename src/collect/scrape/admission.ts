@@ -77,6 +77,12 @@ export interface JobAdmission {
   refused(bodyBytes: number): void;
 }
 
+/** The first responses of a job that wait to be parsed, and the cost of the latest. */
+interface FirstParses {
+  waiting: number;
+  cost: number;
+}
+
 export class ScrapeAdmission {
   readonly bodyBytesMax: number;
   readonly #clock: Clock;
@@ -99,20 +105,25 @@ export class ScrapeAdmission {
 
   ofJob(source: string): JobAdmission {
     let growth = { bytes: 0, atMs: 0 };
+    const parses: FirstParses = { waiting: 0, cost: 0 };
     return {
       job: source,
       enter: (bodyBytes, signal) => {
         const work = { source, cost: requestBytes + bodyBytes };
         const reserve = (turn: Ticket): ScrapeTicket | Promise<ScrapeTicket> => {
           const memory = this.#bodies.tryEnter(work);
-          if (memory !== undefined) return this.#ticketOf(source, turn, memory);
+          if (memory !== undefined) return this.#ticketOf(source, parses, turn, memory);
           this.#leaveAfterTurn(turn);
           return this.#bodies
             .enter(work, waitMaxMs, signal)
-            .then((late) => this.#ticketOf(source, turn, late));
+            .then((late) => this.#ticketOf(source, parses, turn, late));
         };
-        const turn = this.#turns.tryEnter(work);
-        return turn === undefined ? this.#turns.enter(work, waitMaxMs, signal).then(reserve) : reserve(turn);
+        // Work of equal cost waits in order, so further first requests queue behind those responses instead of adding bodies.
+        const queued = bodyBytes === 0 && parses.waiting > 0 ? { source, cost: parses.cost } : work;
+        const turn = this.#turns.tryEnter(queued);
+        return turn === undefined
+          ? this.#turns.enter(queued, waitMaxMs, signal).then(reserve)
+          : reserve(turn);
       },
       waiting: () => this.#turns.waitingOf(source) + this.#bodies.waitingOf(source),
       enterForPeer: () => this.#bodies.enterAtOnce({ source, cost: requestBytes }),
@@ -137,7 +148,12 @@ export class ScrapeAdmission {
     };
   }
 
-  #ticketOf(source: string, turn: Ticket, { grow, resize, leave }: Ticket): ScrapeTicket {
+  #ticketOf(
+    source: string,
+    parses: FirstParses,
+    turn: Ticket,
+    { grow, resize, leave }: Ticket,
+  ): ScrapeTicket {
     let creation: Ticket | undefined;
     let isCreationWanted = false;
     return {
@@ -149,7 +165,12 @@ export class ScrapeAdmission {
         const leaveLater = (parsing: Ticket): void => this.#leaveAfterTurn(parsing);
         const parsing = this.#turns.tryEnter(work);
         if (parsing !== undefined) return void leaveLater(parsing);
-        return this.#turns.enter(work, Number.POSITIVE_INFINITY, signal).then(leaveLater);
+        parses.waiting++;
+        parses.cost = work.cost;
+        return this.#turns
+          .enter(work, Number.POSITIVE_INFINITY, signal)
+          .then(leaveLater)
+          .finally(() => parses.waiting--);
       },
       isAwaitingCreation: () => isCreationWanted && creation === undefined,
       awaitCreation: async (signal) => {
