@@ -22,14 +22,16 @@ export class RequestPace {
     const atMs = Math.max(nowMs, this.#nextAtMs);
     this.#nextAtMs = atMs + Math.floor(this.#gapMs);
     if (atMs > nowMs) await pause(this.#clock, atMs - nowMs, signal);
-    return slowdowns;
+    // A turn that was scheduled at a rate that has since been throttled is scheduled again.
+    return slowdowns === this.#slowdowns ? slowdowns : this.turn(signal);
   }
 
-  /** Halves the rate, once for all requests that were scheduled at the old one. */
+  /** Halves the rate, once for all requests that were sent at the old one. */
   throttled(turn: number): void {
     if (turn !== this.#slowdowns) return;
     this.#slowdowns++;
     this.#gapMs = Math.min(gapMs.max, Math.max(gapMs.first, 2 * this.#gapMs));
+    this.#nextAtMs = this.#clock.monotonicMs() + Math.floor(this.#gapMs);
   }
 
   succeeded(): void {
