@@ -57,7 +57,7 @@ const backgroundCollectionMs = 1_500;
  * margin.
  */
 const trimmedShare = 1 / 8;
-/** The buffers of about 600,000 series. */
+/** `tidy` skips a thread with less off-heap memory than this, which is what about 600,000 series take. */
 const tidiedBytesMin = 256 * 2 ** 20;
 
 /**

@@ -35,9 +35,15 @@ const reportIntervalMs = { quiet: 10_000, shortOfCpu: 3_000 } as const;
 const calmAfterMs = 30_000;
 /** A shorter shortage is a burst of work, such as a start or a heavy query. */
 const shortageShownAfterMs = 20_000;
-/** Heavy queries, or the flush that all nodes begin at the same time, can take all spare CPU for minutes and delay nothing. */
+/**
+ * A CPU shortage that delays no work is reported only after this time. Heavy queries, or the head flush that all nodes
+ * begin together, can use all spare CPU for minutes without harm.
+ */
 const shortageLastsAfterMs = 300_000;
-/** A node's own start, with its WAL replay, may starve it for longer than `shortageShownAfterMs`. */
+/**
+ * A node reports `node_cpu_short` once it has been short of CPU for this long. This is longer than
+ * `shortageShownAfterMs`, because the WAL replay at its start can cause such a shortage.
+ */
 const stretchShownAfterMs = 60_000;
 /** Of fewer members, none is outnumbered by its peers. */
 const membersMin = 3;

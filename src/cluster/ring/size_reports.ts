@@ -37,7 +37,10 @@ export interface SizeReport {
   readonly cpu: {
     readonly limit: number;
     readonly used: number;
-    /** The routing of writes that one worker does beyond an even share, because a sender's address stays with its worker. */
+    /**
+     * The cores that the busiest worker spends on splitting and forwarding write requests, minus the average of all
+     * workers. The load is uneven because all requests from one client address go to the same worker.
+     */
     readonly pinned?: number;
   };
   readonly disk: {

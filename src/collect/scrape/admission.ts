@@ -49,8 +49,9 @@ export interface ScrapeTicket extends Ticket {
   /** Ends its turn, so that a target that is slow to respond delays no other. */
   sent(): void;
   /**
-   * Takes another turn, to parse so many bytes of a target's first body without a pause. After a start or a takeover,
-   * hundreds of those can arrive together. Undefined if it need not wait. Rejects with the signal's reason.
+   * Waits until the worker has CPU time to parse a target's first response, of which `bytes` are parsed without
+   * yielding. After a start or a takeover, hundreds of first responses can arrive together and would block the event
+   * loop. Returns undefined if parsing may start now. Rejects with the signal's reason.
    */
   awaitFirstParse(bytes: number, signal: AbortSignal | undefined): Promise<void> | undefined;
   /** Waits until the scrape may create many series. It keeps that place until it leaves. Rejects with the signal's reason. */
@@ -118,7 +119,9 @@ export class ScrapeAdmission {
             .enter(work, waitMaxMs, signal)
             .then((late) => this.#ticketOf(source, parses, turn, late));
         };
-        // Work of equal cost waits in order, so further first requests queue behind those responses instead of adding bodies.
+        // While first responses of this job wait to be parsed, sending more first requests would only put more bodies
+        // in memory. The queue is FIFO for work of equal cost, so such a request takes the cost of those responses and
+        // waits behind them.
         const queued = bodyBytes === 0 && parses.waiting > 0 ? { source, cost: parses.cost } : work;
         const turn = this.#turns.tryEnter(queued);
         return turn === undefined

@@ -4,10 +4,14 @@
  */
 import { limitsOf, type SizeReport, sumOf } from '../../cluster/index.ts';
 
-/** Less than this comes from the workers taking turns, or from the timing of a few requests. */
+/** A `cpu.pinned` below this many cores is ignored as noise, such as from the timing of a few requests. */
 const pinnedCoresMin = 0.1;
 
-/** `before` and `now` have each worker's time as the entry so far. A worker that has restarted meanwhile counts as idle. */
+/**
+ * Returns how many cores the busiest worker spent on splitting and forwarding writes, minus the average of all workers.
+ * `before` and `now` hold each worker's `RemoteWrites.entryMs` counter at the start and end of the period. A counter
+ * that has fallen, because its worker restarted, counts as no work.
+ */
 export function pinnedCores(before: readonly number[], now: readonly number[], periodMs: number): number {
   const spent = now.map((ms, worker) => Math.max(0, ms - (before[worker] ?? 0)));
   return (Math.max(...spent) - sumOf(spent, Number) / spent.length) / periodMs;

@@ -39,7 +39,7 @@ export type ExemplarVerdict = (typeof ExemplarVerdict)[keyof typeof ExemplarVerd
 interface Series {
   shard: number;
   readonly labels: Labels;
-  /** Its ID in the shard's WAL, or 0 if it was not added by one. */
+  /** The series' ID in the shard's WAL. 0 if the ID is unknown, as after a WAL replay or a shard split. */
   id: number;
   /** The slots at the ends of its list. */
   oldest: number;
@@ -91,8 +91,9 @@ export class ExemplarRing {
   }
 
   /**
-   * `all` are the series of the exemplar's batch, and `id` is that of its own in the shard's WAL. A shard never gives an ID
-   * to another series. Call `endBatch` after the last exemplar.
+   * Adds one exemplar of a write batch. `all` holds the batch's label sets, which `exemplar.ref` indexes. `id` is the
+   * ID of the exemplar's series in the shard's WAL, or 0 if unknown. It can serve as a lookup key because a shard never
+   * reuses an ID. Call `endBatch` after the batch's last exemplar.
    */
   addOfBatch(shard: number, id: number, all: LabelSets, exemplar: BatchExemplar): ExemplarVerdict {
     if (this.#entriesMax === 0) return ExemplarVerdict.disabled;
@@ -102,7 +103,7 @@ export class ExemplarRing {
     if (verdict === ExemplarVerdict.outOfOrder) this.#metrics?.outOfOrder.inc();
     if (verdict !== ExemplarVerdict.ok) return verdict;
     const slot = this.#freeSlot();
-    // A series is closed when its last exemplar is unlinked.
+    // The lookup maps hold only series that have exemplars. This one is new, or `#freeSlot` just evicted its last one.
     if (series.oldest === noSlot) this.#open(series);
     if (series.id !== id) this.#setId(series, id);
     this.#owners[slot] = series;
@@ -196,7 +197,9 @@ export class ExemplarRing {
     return id !== 0 && guess?.id === id && guess.shard === shard ? guess : this.#byId.get(shard)?.get(id);
   }
 
-  /** Returns a new series, which is not open yet, if the ring has no exemplar of these labels. */
+  /**
+   * Looks up a series by its labels. If there is none, returns a new one, which `#open` must add to the lookup maps.
+   */
   #find(shard: number, labels: Labels): Series {
     const alike = this.#shards.get(shard)?.get(labels.fingerprint());
     const known = alike?.find((series) => series.labels.equals(labels));

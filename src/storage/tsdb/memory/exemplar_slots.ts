@@ -58,7 +58,10 @@ export class ExemplarSlots {
     for (let from = 0, to = slot * labelBytes; from < length; ) into[to++] = bytes[from++] as number;
   }
 
-  /** Returns new slots, whose first ones are copies of `kept`. A slot in a list with a kept one must be kept too. */
+  /**
+   * Returns new columns with `capacity` slots, which start with copies of the slots in `kept`. The `older` and `newer`
+   * links are renumbered, so every slot that a kept slot links to must be in `kept` too.
+   */
   pick(kept: readonly number[], capacity: number): ExemplarSlots {
     const picked = new ExemplarSlots(capacity);
     const placeOf = new Int32Array(this.capacity);

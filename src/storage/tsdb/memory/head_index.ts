@@ -149,7 +149,10 @@ export class HeadIndex {
     return -1;
   }
 
-  /** Takes a series out. Its samples must be gone before `sweep` does the rest. */
+  /**
+   * Hides a series from lookups at once. `sweep` later removes it from the postings and frees its slot, and the caller
+   * must free its samples before that.
+   */
   remove(slot: number): void {
     const shard = this.series.page(slot).shard[slot & pageMask] as number;
     const state = this.table.open(shard);
@@ -161,8 +164,8 @@ export class HeadIndex {
   }
 
   /**
-   * Clears the index of a shard's series that were taken out. What one leaves undone is taken over by the next. For a
-   * shard that was closed, the caller passes its last `state`.
+   * Deletes a shard's removed series from the postings, and frees their slots. If a sweep is abandoned midway, the next
+   * sweep finishes its work. A dropped shard is no longer in the table, so the caller passes its last `state`.
    */
   *sweep(shard: number, state: ShardState | undefined = this.table.find(shard)): Generator<void> {
     if (state === undefined || state.goneCount === 0) return;

@@ -372,7 +372,10 @@ export class HeadStore {
     return this.#index.table.get(shard, Cell.oldestMs);
   }
 
-  /** As `minTimeMs`, but the floor during a flush, when finding the oldest sample would decode a chunk of every series. */
+  /**
+   * A cheap lower bound of `minTimeMs`. During a head flush, the exact value would need a chunk of every series to be
+   * decoded, so this returns the shard's floor: the time before which samples are being flushed.
+   */
   minTimeBoundMs(shard: number): number {
     const state = this.#index.table.find(shard);
     if (state?.timesAreStale !== true || !state.hasCutSamples) return this.minTimeMs(shard);

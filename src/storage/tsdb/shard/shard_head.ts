@@ -172,8 +172,8 @@ export class ShardHead {
   }
 
   /**
-   * May be called at any time, and takes effect at once. A running change notices the new incarnation and ends. Resolves
-   * when the memory is free.
+   * Empties the shard's head at once, and resolves when its memory has been freed. It may be called during a flush, a
+   * snapshot or a retention pass, which sees that `incarnation` has changed and stops.
    */
   deleteAll(): Promise<void> {
     this.incarnation++;
