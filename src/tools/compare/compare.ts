@@ -70,9 +70,8 @@ export async function compareServers(options: CompareOptions): Promise<Compariso
   const statesReadMs = clock.monotonicMs();
   const { scrapeMs: scrapeIntervalMs, evaluationMs } = usualIntervals(states[0], options);
   const lagMs = scrapeIntervalMs + Math.max(scrapeIntervalMs, evaluationMs);
-  const scrapedJobs = new Set(
-    states.flatMap(({ targets }) => targets.map(({ labels }) => labels['job'] ?? '')),
-  );
+  const jobsOf = (side: 0 | 1) => new Set(states[side].targets.map(({ labels }) => labels['job'] ?? ''));
+  const scrapedJobs = [jobsOf(0), jobsOf(1)] as const;
   const period = await choosePeriod(servers, { ...options, scrapeIntervalMs, lagMs, scrapedJobs });
   const setting = {
     ...period,

@@ -30,17 +30,26 @@ export async function firstScrapeMs(
   return time === undefined ? undefined : time * 1000;
 }
 
-/** The last step at which both servers have the same scrapes of one of `jobs`. Other jobs may be federated or pushed. */
+/**
+ * The jobs whose equal samples mark the end of an import. A job that only one server scrapes does not, because a takeover keeps
+ * importing it. A job that neither scrapes may be federated or pushed.
+ */
+function markingJobs([a, b]: Pair<ReadonlySet<string>>): string[] {
+  const common = [...a].filter((job) => b.has(job));
+  return common.length > 0 ? common : [...a, ...b];
+}
+
+/** The last step at which both servers have the same scrapes. */
 export async function lastSharedMs(
   servers: Pair<Server>,
   period: Period,
-  jobs: ReadonlySet<string>,
+  scrapedJobs: Pair<ReadonlySet<string>>,
 ): Promise<number | undefined> {
   const [a, b] = await both(servers, async (server) => {
     const all = await seriesOf(server, 'sum by (job) (scrape_duration_seconds)', period);
     return new Map(all.map(({ metric, values }) => [metric['job'] ?? '', new Map(values)]));
   });
-  const times = [...jobs].flatMap((job) =>
+  const times = markingJobs(scrapedJobs).flatMap((job) =>
     [...(a.get(job) ?? [])]
       .filter(([time, value]) => Math.abs(Number(b.get(job)?.get(time)) / Number(value) - 1) < rounding)
       .map(([time]) => time * 1000)

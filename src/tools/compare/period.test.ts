@@ -36,7 +36,7 @@ async function minutesCompared(b: readonly number[], wish: Partial<PeriodWish> =
     isExact: false,
     scrapeIntervalMs: interval * 1000,
     lagMs: 2 * interval * 1000,
-    scrapedJobs: new Set(['j']),
+    scrapedJobs: [new Set(['j']), new Set(['j'])],
     ...wish,
   });
   return Math.floor((now - startMs / 1000) / 60);
@@ -65,5 +65,14 @@ test('a range that is all imported needs --exact', async () => {
 });
 
 test('equal samples of a job that neither server scrapes are no import', async () => {
-  assert.equal(await minutesCompared(imported(0), { scrapedJobs: new Set() }), 30);
+  assert.equal(await minutesCompared(imported(0), { scrapedJobs: [new Set(), new Set()] }), 30);
+});
+
+test('a job that only A scrapes, and that a takeover keeps importing, does not prevent a comparison', async () => {
+  const scrapedJobs = [new Set(['j', 'other']), new Set(['other'])] as const;
+  assert.equal(await minutesCompared(imported(0), { scrapedJobs }), 30);
+});
+
+test('an import into a server without targets needs --exact', async () => {
+  await assert.rejects(minutesCompared(imported(0), { scrapedJobs: [new Set(['j']), new Set()] }), /--exact/);
 });

@@ -10,8 +10,8 @@ export interface PeriodWish {
   readonly isExact: boolean;
   readonly scrapeIntervalMs: number;
   readonly lagMs: number;
-  /** The jobs of the servers' targets. */
-  readonly scrapedJobs: ReadonlySet<string>;
+  /** The jobs of each server's targets. */
+  readonly scrapedJobs: Pair<ReadonlySet<string>>;
 }
 
 const rangeMsDefault = 30 * 60_000;
