@@ -114,6 +114,15 @@ test('the other server of a pair adds its pushed samples to the imported time, b
 
 test("the newest sample waits for the cluster's first scrape, which may double it", () => {
   const theirs = every(30_000, 0, 600_000);
-  assert.equal(imported(theirs, [], { nowMs: 601_000, awaitsScrapes: true }).at(-1), 540_000);
-  assert.equal(imported(theirs, [602_000], { nowMs: 610_000, awaitsScrapes: true }).at(-1), 570_000);
+  assert.equal(imported(theirs, [], { nowMs: 601_000, awaitsScrapes: true }).at(-1), 510_000);
+  assert.equal(imported(theirs, [602_000], { nowMs: 640_000, awaitsScrapes: true }).at(-1), 570_000);
+});
+
+test('a first scrape that takes its whole interval, and is stored seconds later, is not doubled', () => {
+  for (const intervalMs of [2_000, 15_000, 60_000]) {
+    const firstMs = 600_000 + 0.7 * intervalMs;
+    const nowMs = firstMs + intervalMs + 9_000;
+    const added = imported(every(intervalMs, 0, nowMs), [], { nowMs, awaitsScrapes: true });
+    assert.equal(added.at(-1), 600_000 - intervalMs);
+  }
 });

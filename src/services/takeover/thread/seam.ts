@@ -11,8 +11,10 @@ export const neighbourMsMax = 300_000;
 const nearShare = 0.75;
 /** For this many intervals after the cluster's newest sample, its next one may still be on its way. */
 const awaitedIntervals = 3;
-/** `nearShare`, and half an interval for the scrape itself. */
-const heldIntervals = 1.25;
+/** `nearShare`, and one interval for the scrape itself, which is the longest possible `scrape_timeout`. */
+const heldIntervals = nearShare + 1;
+/** A node that has just started is busy, so it may store its first scrape this long after the response. */
+const storingMs = 10_000;
 const intervalDefaultMs = 60_000;
 
 /** The timestamps at which a rule group stores its results. */
@@ -79,7 +81,7 @@ export function choose(series: SeriesColumns, stored: Float64Array, rules: SeamR
   const isHeld = rules.awaitsScrapes === true && rules.isScraped && rules.schedules.length === 0;
   const intervalMs = isHeld ? (intervalOf(timestamps) ?? intervalDefaultMs) : 0;
   const heldFromMs = isHeld
-    ? rules.nowMs - Math.min(heldIntervals * intervalMs, neighbourMsMax / 2)
+    ? rules.nowMs - Math.min(heldIntervals * intervalMs + storingMs, neighbourMsMax / 2)
     : Infinity;
   const picks: number[] = [];
   let hasDoubles = false;
