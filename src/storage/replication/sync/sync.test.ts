@@ -107,6 +107,30 @@ test('an empty replica also gets a block that no mark covers', async (context) =
   assert.deepEqual(pair.counts('blockEnd'), [1]);
 });
 
+test('a block that arrives during a sync is marked at the replica, which passes it on by that mark', async (context) => {
+  const [pair, other] = [await Pair.open(context), (await Pair.open(context)).stores[1]];
+  const oldMs = beginMs - 2 * 7_200_000;
+  await other.append(batchOf([{ __name__: 'c' }, oldMs, 1]), {
+    epoch: 1,
+    nowMs: beginMs,
+    bypassOutOfOrder: true,
+  });
+  await other.flushHead();
+  await pair.stores[0].flushHead();
+  pair.second = 7_200;
+  await pair.miss(() => pair.restart('empty'));
+  let isAdded = false;
+  pair.intercept = (frames) =>
+    !isAdded && frames.some(({ kind }) => kind === 'blockMark') ? 'failed' : undefined;
+  while (!pair.kinds.includes('blockMark')) await pair.scheduler.runFor(50);
+  for await (const copy of other.copyBlocks(0, oldMs)) await pair.addBlock(copy);
+  isAdded = true;
+  await pair.assertCaughtUp();
+  const { syncSource } = pair.stores[1];
+  const marked = syncSource.blockHeaders(syncSource.blockRangesSince(0, false));
+  assert.deepEqual(marked.map(({ minTimeMs }) => minTimeMs).sort(), [oldMs, beginMs]);
+});
+
 test('a copy of the head that was interrupted is merged with the next one', async (context) => {
   const pair = await Pair.open(context);
   await pair.miss(() => pair.restart('empty'));

@@ -134,21 +134,25 @@ export class Sync {
 
   async #sendBlocks(ranges: readonly TimeRange[]): Promise<void> {
     const source = this.#store.syncSource;
-    const headers = source.blockHeaders(ranges).filter((header) => !this.#copied.has(header));
-    if (headers.length === 0) return;
-    const { stream, isHandoff } = this.#route;
-    if (!isHandoff) {
-      const fromMs = headers.reduce((min, { minTimeMs }) => Math.min(min, minTimeMs), Infinity);
-      stream.blockMark({
-        fromMs,
-        toMs: headers.reduce((max, { maxTimeMs }) => Math.max(max, maxTimeMs), fromMs),
-      });
-      await this.#route.flush('records');
-    }
+    if (source.blockHeaders(ranges).every((header) => this.#copied.has(header))) return;
+    let isMarked = this.#route.isHandoff;
     for await (const copy of source.blocks(ranges, this.#copied)) {
+      // The list of blocks is fixed by now, so none that is added while the mark is on its way can be sent without one.
+      if (!isMarked) await this.#sendMark(ranges);
+      isMarked = true;
       this.#assertWanted();
       await this.#route.sendBlock(copy);
     }
+  }
+
+  /** Tells a follower the time range of the blocks that follow. As the next owner, it passes on only the marked blocks. */
+  async #sendMark(ranges: readonly TimeRange[]): Promise<void> {
+    const headers = this.#store.syncSource.blockHeaders(ranges).filter((header) => !this.#copied.has(header));
+    if (headers.length === 0) return;
+    const fromMs = headers.reduce((min, { minTimeMs }) => Math.min(min, minTimeMs), Infinity);
+    const toMs = headers.reduce((max, { maxTimeMs }) => Math.max(max, maxTimeMs), fromMs);
+    this.#route.stream.blockMark({ fromMs, toMs });
+    await this.#route.flush('records');
   }
 
   /** A retired or deleted store would look as if it had sent everything. */
