@@ -10,9 +10,6 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { BlockWriter } from '../../src/formats/prometheus_files/index.ts';
-import { seededRandom } from '../../src/lib/base/index.ts';
-import { Labels } from '../../src/lib/model/index.ts';
 import { currentProgram } from '../../test/harness/node.ts';
 import { type Figure, progress } from '../figure.ts';
 import { startPeer, whileRunning } from '../peers/alone.ts';
@@ -21,9 +18,8 @@ import { childrenCpuSeconds, type PeerProcess } from '../peers/process.ts';
 import { chosen, numberIn } from '../peers/variables.ts';
 import { dayMs } from './support/blocks.ts';
 import { programs, untilIdle } from './support/programs.ts';
+import { metrics, writeScrapes } from './support/scrapes.ts';
 
-const intervalMs = 30_000;
-const metrics = 200;
 const sources: Readonly<Record<string, Peer>> = {
   'remote-read': prometheus,
   victoriametrics: victoriaMetrics,
@@ -36,7 +32,8 @@ export default async function* importUrl(): AsyncGenerator<Figure> {
     const blocks = join(root, 'blocks');
     await mkdir(blocks);
     progress('Writing the block');
-    const samples = writeDay(blocks, numberIn('SERIES', 20_000, metrics));
+    const startMs = (Math.floor(Date.now() / dayMs) - 2) * dayMs;
+    const samples = writeScrapes(blocks, numberIn('SERIES', 20_000, metrics), startMs, dayMs);
     const files = await timedImport(join(root, 'files'), 'prometheus', blocks, samples);
     yield { figure: 'files', value: Math.round(samples / files.seconds), unit: 'samples/s' };
     yield { figure: 'files, CPU of the command', value: files.cpuSeconds, unit: 's' };
@@ -67,34 +64,6 @@ export default async function* importUrl(): AsyncGenerator<Figure> {
   } finally {
     await rm(root, { recursive: true, force: true });
   }
-}
-
-/** A third each of counters, constants and gauges. Returns the number of samples. */
-function writeDay(directory: string, series: number): number {
-  const random = seededRandom(1);
-  const startMs = (Math.floor(Date.now() / dayMs) - 2) * dayMs;
-  const block = new BlockWriter(directory, Date.now());
-  for (let i = 0; i < series; i++) {
-    const [metric, instance] = [i % metrics, Math.floor(i / metrics)];
-    const offsetMs = (instance * 7919) % intervalMs;
-    const timestamps = Float64Array.from(
-      { length: dayMs / intervalMs },
-      (_, at) => startMs + offsetMs + at * intervalMs,
-    );
-    let total = 0;
-    const values = timestamps.map(() => {
-      total += random.below(20);
-      return metric % 3 === 0 ? total : metric % 3 === 1 ? 1 : random.below(1000) / 10;
-    });
-    const labels = Labels.fromRecord({
-      __name__: `app_metric_${metric}`,
-      job: 'app',
-      instance: `host-${instance}:9100`,
-    });
-    block.add({ labels, timestamps, values });
-  }
-  block.finish();
-  return series * (dayMs / intervalMs);
 }
 
 function timedImport(
