@@ -66,7 +66,11 @@ async function takeOver(source: PeerProcess, directory: string, hours: number): 
     ];
     for (const metric of [0, metrics - 1]) {
       const query = `sum(count_over_time(app_metric_${metric}[${hours + 24}h]))`;
-      strictEqual(await valueOf(cluster.nodes[0] as PeerProcess, query), await valueOf(source, query), query);
+      strictEqual(
+        await resultOf(cluster.nodes[0] as PeerProcess, query),
+        await resultOf(source, query),
+        query,
+      );
     }
     return figures;
   } finally {
@@ -74,7 +78,7 @@ async function takeOver(source: PeerProcess, directory: string, hours: number): 
   }
 }
 
-async function valueOf({ url }: PeerProcess, query: string): Promise<string> {
+async function resultOf({ url }: PeerProcess, query: string): Promise<string> {
   const text = await (await fetch(`${url}/api/v1/query?${new URLSearchParams({ query })}`)).text();
   const value: string | undefined = JSON.parse(text).data?.result[0]?.value[1];
   if (value === undefined) throw new Error(`${url} has no result for ${query}: ${text}`);
