@@ -33,7 +33,7 @@ export class Clients {
   }
 
   async #repeat(work: () => Promise<void>): Promise<void> {
-    for (; !this.#isStopped; await setTimeout(pauseMs, undefined, { ref: false }))
+    for (; !this.#isStopped; await setTimeout(pauseMs))
       await work().catch((error: unknown) => {
         if (error instanceof TypeError) this.#cutConnections++;
         else this.#faults.push(`${new Date().toISOString()} ${error}`);
