@@ -47,8 +47,13 @@ async function takeOver(source: PeerProcess, directory: string, hours: number): 
   const flags = [`--take-over=${source.url}`];
   const cluster = await BenchCluster.start({ directory, nodes: 3, copies: 2, flags });
   try {
-    for (const { url } of cluster.nodes)
-      await until(`${url} has taken over`, async () => (await fetch(`${url}/-/in-sync`)).ok, polling);
+    // Mapped blocks do not count, because the kernel takes them back before it kills a process.
+    let sourceBytes = before.anonymousBytes;
+    const isInSync = async (url: string): Promise<boolean> => {
+      sourceBytes = Math.max(sourceBytes, source.usage().anonymousBytes);
+      return (await fetch(`${url}/-/in-sync`)).ok;
+    };
+    for (const { url } of cluster.nodes) await until(`${url} has taken over`, () => isInSync(url), polling);
     const after = source.usage();
     const peakBytes = Math.max(...cluster.nodes.map((node) => node.usage().peakBytes));
     const figures = [
@@ -56,13 +61,8 @@ async function takeOver(source: PeerProcess, directory: string, hours: number): 
       { figure: 'CPU of the nodes', value: cluster.cpuSeconds, unit: 's' },
       { figure: 'peak memory of the largest node', value: peakBytes / 1e6, unit: 'MB' },
       { figure: 'CPU of Prometheus', value: after.cpuSeconds - before.cpuSeconds, unit: 's' },
-      { figure: 'memory of Prometheus before', value: before.residentBytes / 1e6, unit: 'MB' },
-      { figure: 'peak memory of Prometheus', value: after.peakBytes / 1e6, unit: 'MB' },
-      {
-        figure: 'memory of Prometheus after, without mapped files',
-        value: after.anonymousBytes / 1e6,
-        unit: 'MB',
-      },
+      { figure: 'anonymous memory of Prometheus before', value: before.anonymousBytes / 1e6, unit: 'MB' },
+      { figure: 'its peak', value: sourceBytes / 1e6, unit: 'MB' },
     ];
     for (const metric of [0, metrics - 1]) {
       const query = `sum(count_over_time(app_metric_${metric}[${hours + 24}h]))`;
