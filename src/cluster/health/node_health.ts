@@ -40,11 +40,6 @@ const shortageShownAfterMs = 20_000;
  * begin together, can use all spare CPU for minutes without harm.
  */
 const shortageLastsAfterMs = 300_000;
-/**
- * A node reports `node_cpu_short` once it has been short of CPU for this long. This is longer than
- * `shortageShownAfterMs`, because the WAL replay at its start can cause such a shortage.
- */
-const stretchShownAfterMs = 60_000;
 /** Of fewer members, none is outnumbered by its peers. */
 const membersMin = 3;
 /** For how long a response shows that a quorum exists. A leader that has just been cut off responds too, but not for long. */
@@ -171,6 +166,11 @@ export class NodeHealth {
     return this.#deps.clock.monotonicMs() < this.#shortage.untilMs;
   }
 
+  /** A starved node does not wait for the leader's verdict, which comes late, or never before the bootstrap. */
+  get timeoutFactor(): number {
+    return this.#starvedSinceMs !== undefined || this.isShortOfCpu ? starvedTimeoutFactor : 1;
+  }
+
   /** 0 unless the cluster has been short of CPU for a while. */
   get starvedNodes(): number {
     const { nodes, sinceMs } = this.#shortage;
@@ -186,7 +186,7 @@ export class NodeHealth {
   /** A node that has stretched its timeouts on its own. A shortage of the whole cluster is reported once, as `cpu_short`. */
   problems(): Problem[] {
     const nowMs = this.#deps.clock.monotonicMs();
-    const hasLasted = nowMs - (this.#starvedSinceMs ?? nowMs) >= stretchShownAfterMs;
+    const hasLasted = nowMs - (this.#starvedSinceMs ?? nowMs) >= shortageLastsAfterMs;
     if (!hasLasted || this.isShortOfCpu || this.#members().length < 2) return [];
     const message = `The node waits for a CPU for over half of the time, so it takes ${starvedTimeoutFactor} times as long to notice that a silent node is down`;
     return [{ code: 'node_cpu_short', severity: 'warning', message }];
@@ -207,8 +207,7 @@ export class NodeHealth {
     };
     if (this.#report !== undefined) this.#send(this.#report);
     this.#starvedSinceMs = isStarved ? (this.#starvedSinceMs ?? clock.monotonicMs()) : undefined;
-    // A starved node does not wait for the leader's verdict, which comes late, or never before the bootstrap.
-    this.#deps.setTimeoutFactor(isStarved || this.isShortOfCpu ? starvedTimeoutFactor : 1);
+    this.#deps.setTimeoutFactor(this.timeoutFactor);
     this.observeMembers();
     this.#decide();
     this.announce();

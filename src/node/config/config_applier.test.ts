@@ -37,7 +37,7 @@ class World {
       cluster: fakeCluster({
         pendingGaps: { list: [] },
         nodeId: 'a',
-        health: { records: [], demoted: [], excluded: [] },
+        health: { records: [], demoted: [], excluded: [], timeoutFactor: 1 },
         shards: { table: () => this.table, isProvisional: false, unorderedWrites: () => ({}) },
         raft: { lacksQuorum: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {

@@ -102,7 +102,10 @@ export class ClusterStatus {
 
   /** Undefined if the node does not respond in time. */
   async #problemsOf(node: string): Promise<(Problem & { node: string })[] | undefined> {
-    const reported = await this.#deps.calls.node(node, problemsCall, undefined).catch(() => undefined);
+    const { calls, cluster } = this.#deps;
+    // With a quarter of a core, a garbage collection of 130 ms pauses a healthy worker for over half a second.
+    const deadlineMs = problemsCall.deadlineMs * cluster.health.timeoutFactor;
+    const reported = await calls.node(node, problemsCall, undefined, { deadlineMs }).catch(() => undefined);
     if (reported === undefined) return undefined;
     // Several workers of a node may report the same problem.
     const distinct = new Map(reported.map((one) => [`${one.code}/${one.message}`, one]));

@@ -111,13 +111,31 @@ scenario(
       (await a.use(({ status }) => status.view())).verdict.problems.some(
         ({ code }) => code === 'node_cpu_short',
       );
-    await scene.cluster.pause(30_000);
+    await scene.cluster.pause(280_000);
     assert.equal(await isShown(), false);
     await scene.cluster.pause(40_000);
     assert.equal(await isShown(), true);
     heal();
     await scene.cluster.pause(15_000);
     assert.equal(await isShown(), false);
+  },
+  { targets: 0 },
+);
+
+scenario(
+  'a worker of a starved node has four times as long to report its problems',
+  async ({ cluster }, a) => {
+    const isShownAfterPause = async (ms: number): Promise<boolean> => {
+      a.threads[0]?.stall(ms);
+      const { verdict } = await a.use(({ status }) => status.view());
+      await cluster.pause(ms);
+      return verdict.problems.some(({ code }) => code === 'worker_unavailable');
+    };
+    assert.equal(await isShownAfterPause(1_200), true);
+    starve(cluster, a, [60, 80]);
+    await cluster.pause(15_000);
+    assert.equal(await isShownAfterPause(1_200), false);
+    assert.equal(await isShownAfterPause(3_000), true);
   },
   { targets: 0 },
 );
