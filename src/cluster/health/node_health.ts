@@ -166,11 +166,6 @@ export class NodeHealth {
     return this.#deps.clock.monotonicMs() < this.#shortage.untilMs;
   }
 
-  /** A starved node does not wait for the leader's verdict, which comes late, or never before the bootstrap. */
-  get timeoutFactor(): number {
-    return this.#starvedSinceMs !== undefined || this.isShortOfCpu ? starvedTimeoutFactor : 1;
-  }
-
   /** 0 unless the cluster has been short of CPU for a while. */
   get starvedNodes(): number {
     const { nodes, sinceMs } = this.#shortage;
@@ -207,7 +202,8 @@ export class NodeHealth {
     };
     if (this.#report !== undefined) this.#send(this.#report);
     this.#starvedSinceMs = isStarved ? (this.#starvedSinceMs ?? clock.monotonicMs()) : undefined;
-    this.#deps.setTimeoutFactor(this.timeoutFactor);
+    // A starved node does not wait for the leader's verdict, which comes late, or never before the bootstrap.
+    this.#deps.setTimeoutFactor(isStarved || this.isShortOfCpu ? starvedTimeoutFactor : 1);
     this.observeMembers();
     this.#decide();
     this.announce();

@@ -37,7 +37,7 @@ class World {
       cluster: fakeCluster({
         pendingGaps: { list: [] },
         nodeId: 'a',
-        health: { records: [], demoted: [], excluded: [], timeoutFactor: 1 },
+        health: { records: [], demoted: [], excluded: [] },
         shards: { table: () => this.table, isProvisional: false, unorderedWrites: () => ({}) },
         raft: { lacksQuorum: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {

@@ -14,7 +14,7 @@ function statusOfA(asked: string[]): ClusterStatus {
   const statuses = { a: 'active', b: 'active', c: 'active', d: 'active', e: 'drained', f: 'forgotten' };
   const cluster = {
     nodeId: 'a',
-    health: { records: [], demoted: [], excluded: [], timeoutFactor: 1 },
+    health: { records: [], demoted: [], excluded: [] },
     recovery: { lostVoters: [] },
     raft: {
       lacksQuorum: false,

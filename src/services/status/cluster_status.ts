@@ -15,6 +15,12 @@ import { verdictOf } from './verdict.ts';
 
 /** How long to wait to catch up with the leader before this node's own state is returned. */
 const catchUpMs = 1_000;
+/**
+ * A node waits for its workers for half of a call's deadline. The first call is short, so that a hung node delays the
+ * status by only a second. But on a shared core, a garbage collection can pause a healthy worker for up to a second.
+ * So a node that responds without a worker is asked again, with this deadline.
+ */
+const pausedWorkerDeadlineMs = 4_000;
 
 interface Deps {
   readonly name: string;
@@ -102,10 +108,11 @@ export class ClusterStatus {
 
   /** Undefined if the node does not respond in time. */
   async #problemsOf(node: string): Promise<(Problem & { node: string })[] | undefined> {
-    const { calls, cluster } = this.#deps;
-    // With a quarter of a core, a garbage collection of 130 ms pauses a healthy worker for over half a second.
-    const deadlineMs = problemsCall.deadlineMs * cluster.health.timeoutFactor;
-    const reported = await calls.node(node, problemsCall, undefined, { deadlineMs }).catch(() => undefined);
+    const ask = (deadlineMs: number): Promise<Problem[] | undefined> =>
+      this.#deps.calls.node(node, problemsCall, undefined, { deadlineMs }).catch(() => undefined);
+    let reported = await ask(problemsCall.deadlineMs);
+    if (reported?.some(({ code }) => code === 'worker_unavailable'))
+      reported = (await ask(pausedWorkerDeadlineMs)) ?? reported;
     if (reported === undefined) return undefined;
     // Several workers of a node may report the same problem.
     const distinct = new Map(reported.map((one) => [`${one.code}/${one.message}`, one]));

@@ -68,7 +68,7 @@ test('the view shows owners, voters, transfers, and transfers that wait for a no
   };
   const cluster: KnownCluster = fakeCluster({
     nodeId: 'b',
-    health: { records: [], demoted: [], excluded: [], timeoutFactor: 1 },
+    health: { records: [], demoted: [], excluded: [] },
     raft: {
       leader: () => undefined,
       lacksQuorum: true,
