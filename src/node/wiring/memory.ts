@@ -18,8 +18,10 @@ export function wireMemory({ memory, cluster, workers, clock, log, registry, onS
       this.set(memory.limitBytes);
     },
   });
-  Problems.of(registry).watch(() => (roomFor('queries', memory) > 0 ? [] : [problemOf(memory)]));
   let [isMemoryLow, lowUntilMs, logAgainMs] = [false, 0, 0];
+  Problems.of(registry).watch(() =>
+    isMemoryLow || roomFor('queries', memory) <= 0 ? [problemOf(memory)] : [],
+  );
   const timer = repeat(clock, intervalMs, () => {
     const nowMs = clock.monotonicMs();
     // Gossip takes seconds, so the owners are told at 84%, before this node rations its own series at 88%.

@@ -122,12 +122,12 @@ test(
     await large.replicated(3);
     let rounds = 0;
     while ((await writeRound(large, rounds)) === 204) rounds++;
+    assert.ok(await large.hasProblem('memory_pressure'));
     await assertStored(large, rounds);
     for (let more = 1; more < 150; more++)
       assert.match(`${await writeRound(large, rounds + more)}`, /204|400/);
     assert.equal(small.exit, null, `${large.logTail()}\n${small.logTail()}`);
     context.diagnostic(`${usedMebibytes(small)} MiB after ${rounds}`);
-    assert.ok(await large.hasProblem('memory_pressure'));
     await large.replicated(3);
   },
 );
