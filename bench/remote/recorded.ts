@@ -5,13 +5,13 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../src/lib/base/testing/ports.ts';
 import { assertStored } from '../cluster/support/scattered_writes.ts';
 import type { Figure } from '../figure.ts';
-import { looped, recordingOf } from '../kubernetes/support/recording.ts';
+import { recordingOf, repeated } from '../kubernetes/support/recording.ts';
 import { replay, samplesIn, startReceivers } from '../kubernetes/support/replay.ts';
+import { startPeer } from '../peers/alone.ts';
 import { type Peer, prometheus, victoriaMetrics } from '../peers/peer.ts';
-import { type PeerProcess, startProcess } from '../peers/process.ts';
+import type { PeerProcess } from '../peers/process.ts';
 import { chosen, numberIn } from '../peers/variables.ts';
 
 /** The warm-up creates every series, and lets V8 compile the write path. */
@@ -22,13 +22,9 @@ interface Receiver {
   readonly isOurs: boolean;
 }
 
-const single = ({ program, readyPath, flags }: Peer): Receiver => ({
+const single = (peer: Peer): Receiver => ({
   isOurs: false,
-  async start(directory) {
-    const [port = 0] = await freePorts(1);
-    const words = await flags(join(directory, 'data'), port);
-    return [await startProcess({ program, flags: words, port, readyPath, logFile: join(directory, 'log') })];
-  },
+  start: async (directory) => [await startPeer(peer, join(directory, 'data'), [])],
 });
 
 const cluster = (nodes: number): Receiver => ({
@@ -45,12 +41,7 @@ const receivers: Readonly<Record<string, Receiver>> = {
 };
 
 export default async function* recorded(): AsyncGenerator<Figure> {
-  const recording = await recordingOf(numberIn('SCALE', 1, 0.01));
-  const { length } = recording.requests;
-  const count = (repetitions.warmUp + repetitions.measured) * length;
-  const requestAt = looped(recording, count);
-  const all = Array.from({ length: count }, (_, index) => requestAt(index));
-  const measured = all.slice(repetitions.warmUp * length);
+  const { warmUp, measured } = repeated(await recordingOf(numberIn('SCALE', 1, 0.01)), repetitions);
   for (const [name, { start, isOurs }] of chosen(receivers, 'ONLY')) {
     await using scope = new AsyncDisposableStack();
     const directory = await mkdtemp(join(tmpdir(), 'torchring-bench-recorded-'));
@@ -59,12 +50,12 @@ export default async function* recorded(): AsyncGenerator<Figure> {
     for (const server of servers) scope.defer(() => server.kill());
     const total = (field: 'cpuSeconds' | 'anonymousBytes'): number =>
       servers.reduce((sum, server) => sum + server.usage()[field], 0);
-    await replay(servers, all.slice(0, -measured.length));
+    await replay(servers, warmUp);
     const cpuSecondsBefore = total('cpuSeconds');
     await replay(servers, measured);
     const cpuSeconds = total('cpuSeconds') - cpuSecondsBefore;
     yield { figure: `${name}: CPU`, value: (cpuSeconds * 1e6) / samplesIn(measured), unit: 'µs/sample' };
     yield { figure: `${name}: memory`, value: total('anonymousBytes') / 1e6, unit: 'MB' };
-    if (isOurs) await assertStored(servers, samplesIn(all));
+    if (isOurs) await assertStored(servers, samplesIn(warmUp) + samplesIn(measured));
   }
 }

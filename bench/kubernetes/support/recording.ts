@@ -74,6 +74,21 @@ export function looped({ requests, firstMs }: Recording, count: number): (index:
   };
 }
 
+/** The requests of so many repetitions of the recording for a warm-up, and of those that follow it. */
+export function repeated(
+  recording: Recording,
+  repetitions: { readonly warmUp: number; readonly measured: number },
+): { readonly warmUp: WriteRequest[]; readonly measured: WriteRequest[] } {
+  const { length } = recording.requests;
+  const count = (repetitions.warmUp + repetitions.measured) * length;
+  const requestAt = looped(recording, count);
+  const all = Array.from({ length: count }, (_, index) => requestAt(index));
+  return {
+    warmUp: all.slice(0, repetitions.warmUp * length),
+    measured: all.slice(repetitions.warmUp * length),
+  };
+}
+
 interface Sample {
   /** Offsets in the message. */
   readonly labelsAt: number;

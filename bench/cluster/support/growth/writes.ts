@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { looped, recordingOf } from '../../../kubernetes/support/recording.ts';
+import { recordingOf, repeated } from '../../../kubernetes/support/recording.ts';
 import { replay, samplesIn, startReceivers } from '../../../kubernetes/support/replay.ts';
 import type { PeerProcess } from '../../../peers/process.ts';
 import { numberIn } from '../../../peers/variables.ts';
@@ -28,12 +28,7 @@ function scheduleInBatches(nodes: readonly PeerProcess[], directory: string): vo
 }
 
 async function measure({ nodes, workers }: Setup): Promise<NodeCost[]> {
-  const recording = await recordingOf(numberIn('SCALE', 1, 0.01));
-  const { length } = recording.requests;
-  const count = (repetitions.warmUp + repetitions.measured) * length;
-  const requestAt = looped(recording, count);
-  const all = Array.from({ length: count }, (_, index) => requestAt(index));
-  const measured = all.slice(repetitions.warmUp * length);
+  const { warmUp, measured } = repeated(await recordingOf(numberIn('SCALE', 1, 0.01)), repetitions);
   await using scope = new AsyncDisposableStack();
   const directory = await mkdtemp(join(tmpdir(), 'torchring-bench-growth-'));
   scope.defer(() => rm(directory, { recursive: true, force: true }));
@@ -43,11 +38,11 @@ async function measure({ nodes, workers }: Setup): Promise<NodeCost[]> {
     Promise.all(cluster.nodes.map(async (node) => ({ ...node.usage(), ...(await countsOf(node)) })));
   const connections = connectionsPerNode * nodes;
   scheduleInBatches(cluster.nodes, directory);
-  await replay(cluster.nodes, all.slice(0, -measured.length), connections);
+  await replay(cluster.nodes, warmUp, connections);
   const atStart = await read();
   await replay(cluster.nodes, measured, connections);
   const atEnd = await read();
-  await assertStored(cluster.nodes, samplesIn(all));
+  await assertStored(cluster.nodes, samplesIn(warmUp) + samplesIn(measured));
   return atEnd.map((after, index) => {
     const before = atStart[index] as typeof after;
     return {
