@@ -28,6 +28,10 @@ export function effectiveRetention({ retention }: StorageConfig, flags: Retentio
   return { timeMs, sizeBytes: percentage > 0 ? 0 : Math.max(0, sizeBytes), percentage };
 }
 
+/** Neither a flag nor the configuration sets a retention. */
+export const hasDefaultRetention = (storage: StorageConfig, flags: RetentionFlags): boolean =>
+  effectiveRetention(storage, flags) === defaultRetention;
+
 /** The data directory must exist. */
 export function storageSettings(
   storage: StorageConfig,

@@ -16,7 +16,7 @@ import {
   Takeover,
 } from '../../services/takeover/index.ts';
 import type { ConfigApplier } from '../config/config_applier.ts';
-import { storageSettings } from '../storage/storage_settings.ts';
+import { hasDefaultRetention, storageSettings } from '../storage/storage_settings.ts';
 import { version } from '../version.ts';
 import type { ClusterContext } from './context.ts';
 
@@ -72,7 +72,8 @@ function ownConfig(
     intervalDefaultMs: global.evaluationIntervalMs,
     queryOffsetDefaultMs: global.ruleQueryOffsetMs,
   };
-  return { groups: config.ruleGroups, ...defaults, retentionMs, retentionBytes };
+  const isDefaultRetention = hasDefaultRetention(storage, flags);
+  return { groups: config.ruleGroups, ...defaults, retentionMs, retentionBytes, isDefaultRetention };
 }
 
 export function wireTakeover(

@@ -16,6 +16,8 @@ export interface OwnConfig {
   /** Each is 0 without a limit. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
+  /** Neither a flag nor the configuration sets a retention. */
+  readonly isDefaultRetention: boolean;
 }
 
 export interface OwnTarget {

@@ -2,7 +2,7 @@
 import { errorText, repeat } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
 import type { Range, Report, TakeoverState } from './machine/state.ts';
-import { lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
+import { forgottenRetention, lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
 import type { Survey } from './thread/server_state.ts';
@@ -32,7 +32,7 @@ export class HistoryImport {
       return;
     }
     try {
-      const obstacle = await this.#lackOfRoom(left, config, state.active !== undefined);
+      const obstacle = await this.#obstacle(left, config, state.active !== undefined);
       this.report = { obstacles: obstacle === undefined ? [] : [obstacle] };
       if (obstacle === undefined) await this.#copy(left[0].url, left[0].missing, state, config, left.length);
     } catch (error) {
@@ -52,10 +52,10 @@ export class HistoryImport {
     return roomBytes(await capacity(), cluster.shards.table()?.shards.length ?? 1, retentionBytes);
   }
 
-  /** A cluster that has gone ahead imports as much as fits. */
-  async #lackOfRoom(
+  /** Why the cluster cannot keep the whole history. A cluster that has gone ahead imports as much as fits. */
+  async #obstacle(
     left: readonly { readonly url: string; readonly missing: Range }[],
-    { retentionMs, retentionBytes }: OwnConfig,
+    config: OwnConfig,
     isActive: boolean,
   ): Promise<string | undefined> {
     if (isActive) return (await this.#room()) > 0 ? undefined : fullText;
@@ -63,11 +63,15 @@ export class HistoryImport {
     for (const { url, missing } of left) {
       // A proxy may hide /metrics. The import then still stops before a disk is full.
       const size = await this.#thread.run('size', url).catch(() => undefined);
-      if (size !== undefined) needed += neededBytes(size, missing, retentionMs, this.#deps.clock.nowMs());
+      if (size === undefined) continue;
+      const nowMs = this.#deps.clock.nowMs();
+      const forgotten = forgottenRetention(size, missing, config, nowMs);
+      if (forgotten !== undefined) return forgotten;
+      needed += neededBytes(size, missing, config.retentionMs, nowMs);
     }
     // Nodes report their sizes some seconds after the start, which a server without blocks need not wait for.
     if (needed === 0) return undefined;
-    const room = await this.#room(retentionBytes);
+    const room = await this.#room(config.retentionBytes);
     return needed > room ? lackOfRoom(needed, room) : undefined;
   }
 

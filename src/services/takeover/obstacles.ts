@@ -10,6 +10,9 @@ const namedMax = 5;
 const rememberedMs = 120_000;
 /** The import leaves the rest of each disk to scrapes and compaction. */
 const diskShareMax = 0.9;
+const dayMs = 86_400_000;
+/** Prometheus deletes whole blocks, so with a retention of 15 days its oldest sample can be almost 17 days old. */
+const lateDeletionMs = 2 * dayMs;
 
 function listed(names: Iterable<string>): string {
   const all = [...new Set(names)].sort();
@@ -109,6 +112,24 @@ export function neededBytes(
 ): number {
   const fromMs = Math.max(oldestMs, missing.minMs, retentionMs > 0 ? nowMs - retentionMs : 0);
   return fromMs < missing.maxMs ? (bytes * (missing.maxMs - fromMs)) / (nowMs - oldestMs) : 0;
+}
+
+/**
+ * The import skips samples that are older than the retention. An operator who has set a short retention has chosen that.
+ * One who has forgotten Prometheus' retention flag has not, and would notice only after deleting Prometheus' files.
+ */
+export function forgottenRetention(
+  { oldestMs }: SourceSize,
+  missing: Range,
+  { retentionMs, isDefaultRetention }: Pick<OwnConfig, 'retentionMs' | 'isDefaultRetention'>,
+  nowMs: number,
+): string | undefined {
+  const ageMs = nowMs - Math.max(oldestMs, missing.minMs);
+  if (!isDefaultRetention || oldestMs === 0 || ageMs <= retentionMs + lateDeletionMs) return undefined;
+  return (
+    `Prometheus has ${Math.floor(ageMs / dayMs)} days of history, but the cluster keeps only the default of ${retentionMs / dayMs} days. ` +
+    'Set --storage.tsdb.retention.time on every node'
+  );
 }
 
 const gigabytes = (bytes: number): string => `${Number((bytes / 1e9).toPrecision(3))} GB`;

@@ -1,5 +1,6 @@
 /** What a takeover waits for, and what its flags do in unusual combinations. */
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -65,6 +66,36 @@ test('the takeover waits for room, a job, rules and an Alertmanager, and with --
   assert.match((await node.view()).takeover?.summary ?? '', /sends nothing because of --shadow/);
   assert.match(await (await node.get('/-/in-sync')).text(), /--shadow/);
   assert.deepEqual([...world.writers], ['Prometheus']);
+});
+
+test('the takeover waits for a retention if the default would drop history, and then imports all of it', {
+  skip,
+}, async (context) => {
+  const nodes = new TestNodes(context);
+  const seconds = (daysAgo: number): number => Math.floor(Date.now() / 1000) - daysAgo * 86_400;
+  const samples = nodes.file('history.txt', `old 1 ${seconds(40)}\nold 2 ${seconds(1)}\n# EOF\n`);
+  const blocks = join(nodes.directory, 'prometheus');
+  execFileSync(peerPath('promtool'), ['tsdb', 'create-blocks-from', 'openmetrics', samples, blocks]);
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const retention = '--storage.tsdb.retention.time=90d';
+  const config = `--config.file=${nodes.file('prometheus.yml', '{}')}`;
+  const server = new Server(
+    'prometheus',
+    [`--web.listen-address=${address}`, config, `--storage.tsdb.path=${blocks}`, retention],
+    `${blocks}.log`,
+    address,
+    { executable: peerPath('prometheus') },
+  );
+  context.after(() => server.kill());
+  await server.restart();
+
+  const takeOver = `--take-over=${server.url}`;
+  const forgetful = await nodes.start({ name: 'node', flags: [takeOver] });
+  await waitsFor(forgetful, /Prometheus has 40 days of history.*--storage.tsdb.retention.time/);
+  await forgetful.stop();
+  const node = await nodes.add({ name: 'node', flags: [takeOver, retention] }, forgetful.ports).restart();
+  await node.waitFor('in sync', () => isInSync(node));
+  assert.equal((await query(node.url, 'count_over_time(old[50d])')).data.result[0]?.value?.[1], '2');
 });
 
 test('two shards behind passwords are both imported', { skip }, async (context) => {
