@@ -5,11 +5,14 @@
 import { alertBytes } from './alert.ts';
 import { AlertMemoryError } from './errors.ts';
 
-/**
- * A rule claims `results` before it expands its templates. It claims `new` for the alerts that it did not have before, each of
- * which takes as much again for its two series, its Raft entry and the leader's copy.
- */
+/** A rule claims `results` before it expands its templates, and `new` for the alerts that it did not have before. */
 export type AlertClaim = 'results' | 'new';
+
+/**
+ * On the leader's node, a new alert takes another 5 KiB for its two series, its Raft entry and the leader's copy. The
+ * node requires twice the claimed memory to be free, so a claim of 3 KiB covers that.
+ */
+const claimedBytes: Readonly<Record<AlertClaim, number>> = { results: alertBytes, new: 3 * 1024 };
 
 export class AlertMemory {
   readonly #require: (bytes: number, kind: AlertClaim) => void;
@@ -26,7 +29,7 @@ export class AlertMemory {
     // Each other claim counts at most as much as this one, so that a storm does not fail a smaller rule.
     for (const other of this.#claims) if (other.kind === kind) all += Math.min(other.alerts, alerts);
     try {
-      this.#require(all * alertBytes, kind);
+      this.#require(all * claimedBytes[kind], kind);
     } catch (error) {
       throw new AlertMemoryError(alerts, error);
     }
