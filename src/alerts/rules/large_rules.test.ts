@@ -169,6 +169,17 @@ test('the alerts that the leader refuses are listed for as long as their storm l
   assert.equal(listed(), '');
 });
 
+test('a storm is logged once, although the leader also refuses each post of its resolutions', async () => {
+  const logged: unknown[] = [];
+  const log = { ...silentLogger, warn: (_: unknown, message?: string) => void logged.push(message) };
+  const onRefusal = refusalReporter({ registry: new Registry(), clock: new VirtualClock(), log });
+  const storm = new Storm({ onRefusal, sendAlerts: async ({ length }) => (length > 100 ? 7 : 0) });
+  await storm.run(1);
+  storm.series = 0;
+  await storm.run(1);
+  assert.deepEqual(logged, ['"Storm" was refused at the limit of active alerts']);
+});
+
 test('a large rule that keeps up is evaluated at every interval', async () => {
   const storm = new Storm();
   storm.postMs = 2_000;
@@ -189,8 +200,8 @@ test('a rule whose alerts do not fit fails by name, starts none of them, and ren
 });
 
 test('storms that begin together share the free memory, and leave room for a smaller rule', async () => {
-  // Room for 5,000 alerts of 2 KiB.
-  const alertMemory = new AlertMemory((bytes) => assert.ok(bytes <= 5_000 * 2048, 'no memory'));
+  // Room for 5,000 new alerts of 3 KiB.
+  const alertMemory = new AlertMemory((bytes) => assert.ok(bytes <= 5_000 * 3072, 'no memory'));
   const stored = Promise.withResolvers<void>();
   const append: RuleGroupDeps['append'] = async ({ refs }) =>
     refs.length > 1_000 ? stored.promise : undefined;
@@ -206,6 +217,13 @@ test('storms that begin together share the free memory, and leave room for a sma
   await Promise.all(runs);
   await storms[1]?.run(1);
   assert.deepEqual(firing(), [3_000, 3_000, 1_500]);
+});
+
+test('new alerts claim more memory than the results of alerts that exist', () => {
+  const claimed: number[] = [];
+  const memory = new AlertMemory((bytes) => void claimed.push(bytes / 1024));
+  for (const kind of ['results', 'new'] as const) memory.claim(kind, 1_000, Promise.resolve());
+  assert.deepEqual(claimed, [2_000, 3_000]);
 });
 
 test('without memory for thousands of new alerts, a large rule still evaluates the ones that it has', async () => {

@@ -61,12 +61,16 @@ function newReporter({ registry, clock, log }: Deps): OnRefusal {
     labelNames: ['pool'],
     registers: [registry],
   });
-  const lasts = new Map<string, () => boolean>();
+  const lasts = new Map<
+    string,
+    { readonly untilMs: number; readonly hasEnded?: (() => boolean) | undefined }
+  >();
   const listed = new FairPool<string>();
-  const isRecent = (message: string): boolean => lasts.get(message)?.() === true;
+  const isRecent = (message: string): boolean =>
+    clock.monotonicMs() < (lasts.get(message)?.untilMs ?? -Infinity);
   Problems.of(registry).watch(() =>
     [...lasts.keys()]
-      .filter(isRecent)
+      .filter((message) => isRecent(message) && lasts.get(message)?.hasEnded?.() !== true)
       .map((message): Problem => ({ code: 'pool_full', severity: 'warning', message })),
   );
   return (pool, consumer, count = 1, hasEnded?) => {
@@ -75,8 +79,7 @@ function newReporter({ registry, clock, log }: Deps): OnRefusal {
       consumer === '' ? 'A source without a user or tenant' : JSON.stringify(consumer.slice(0, 200));
     const message = `${who} was refused at the limit of ${poolTexts[pool]}`;
     if (!isRecent(message)) log.warn({ pool, user: consumer }, message);
-    const untilMs = clock.monotonicMs() + listedMs(pool);
-    lasts.set(message, () => clock.monotonicMs() < untilMs && hasEnded?.() !== true);
+    lasts.set(message, { untilMs: clock.monotonicMs() + listedMs(pool), hasEnded });
     listed.set(message, pool);
     for (const evicted of listed.evictTo(listedMax)) lasts.delete(evicted);
   };
