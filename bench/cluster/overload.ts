@@ -9,29 +9,39 @@ import { query } from '../../test/harness/api.ts';
 import type { TestNode } from '../../test/harness/node.ts';
 import type { Figure } from '../figure.ts';
 import { chartOf, type Point } from './support/overload/chart.ts';
-import { type Load, type LoadOutcome, startLoad } from './support/overload/load.ts';
+import { backlogSeries, type Load, type LoadOutcome, startLoad } from './support/overload/load.ts';
 import { type Requests, smallRequests } from './support/overload/others.ts';
 import { drawPairs, runPair } from './support/overload/pairs.ts';
 import { Programs } from './support/overload/programs.ts';
 import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
 
-/** `fillsMemory`: its series stay in memory after the load, so the pressure remains and the peak may come later. */
-type Row = Load & { readonly fillsMemory?: true };
+type Row = Load & {
+  /** Its series stay in memory after the load, so the pressure remains and the peak may come later. */
+  readonly fillsMemory?: true;
+  /** It sends the requests of the next row on few connections, which gives their best rate. */
+  readonly isReference?: true;
+};
+type Writes = Row & { kind: 'writes' };
 
-const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Load => ({
+/** The connections divide the series among them, so with more connections a request has more samples of fewer series. */
+const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Writes => ({
   kind: 'writes',
   connections,
   samples,
+  series: Math.min(samples, backlogSeries / connections),
   pauseMs,
 });
+const reference = (load: Writes, connections: number): Row => ({ ...load, connections, isReference: true });
 /** The writes are in the order of the load that they offer. */
 const loads: Readonly<Record<string, Row>> = {
   'writes-20': writes(20),
   'writes-80': writes(80),
   'writes-200': writes(200),
+  'writes-1000-on-200': reference(writes(1_000), 200),
   'writes-1000': writes(1_000),
+  'writes-2500-on-250': reference(writes(2_500), 250),
   'writes-2500': writes(2_500),
-  'small-writes-100': writes(100, 2_000, 0),
+  'small-writes-100': reference(writes(1_000, 2_000, 0), 100),
   'small-writes': writes(1_000, 2_000, 0),
   labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
@@ -71,7 +81,7 @@ export default async function* overload(): AsyncGenerator<Figure> {
     const name = ['Prometheus', '1 node'][size] ?? `${size} nodes`;
     const curve: Point[] = [];
     curves.set(name, curve);
-    const rates = { curve, bestBySamples: new Map<number, number>() };
+    const rates = { curve, bestByRequest: new Map<string, number>() };
     for (const row of rows.filter((one) => one !== 'pairs'))
       for await (const { max, ...one } of run(row, size, rates))
         yield {
@@ -110,8 +120,8 @@ function saveLogs(prefix: string, { servers }: Programs): void {
 /** The write rates of one size of cluster so far. */
 interface Rates {
   readonly curve: Point[];
-  /** By the number of samples in a request. */
-  readonly bestBySamples: Map<number, number>;
+  /** By the samples and series in a request. */
+  readonly bestByRequest: Map<string, number>;
 }
 
 async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Figure> {
@@ -143,7 +153,7 @@ async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Fig
     const [{ done, responses }] = (await once(thread, 'message')) as [LoadOutcome];
     const due = Math.floor((seconds * 1000) / intervalMs);
     const missed = outside.scrapes.reduce((sum, count) => sum + Math.max(0, due - count), 0);
-    await Promise.all([thread.terminate(), sleep(size === 0 ? 0 : recoveryMs)]);
+    await Promise.all([thread.terminate(), sleep(size === 0 ? 0 : lingersMs(load) + recoveryMs)]);
 
     yield { figure: 'done', value: done / seconds, unit: units[load.kind] };
     if (load.kind === 'writes') yield rateFigure(load, done / seconds, rates);
@@ -183,18 +193,24 @@ async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Fig
   }
 }
 
+/** The series of a removed target go stale two intervals later, as in Prometheus. Until then their alerts still fire. */
+const lingersMs = (load: Load): number =>
+  load.kind === 'growth' && load.rules > 0 ? 2 * load.intervalMs : 0;
+
 /**
- * Small requests cost more for each sample even without overload, so a load is compared only with those of the same request size.
+ * The cost of a sample depends on the samples and series in its request, even without overload. So a load is compared only with the same requests.
  * Only the loads with a pause offer a fixed rate, and join the curve.
  */
 function rateFigure(
-  { connections, samples, pauseMs }: Load & { kind: 'writes' },
+  { connections, samples, series, pauseMs, isReference }: Writes,
   accepted: number,
-  { curve, bestBySamples }: Rates,
+  { curve, bestByRequest }: Rates,
 ): Figure {
-  const best = Math.max(accepted, bestBySamples.get(samples) ?? 0);
-  bestBySamples.set(samples, best);
-  if (pauseMs > 0) curve.push({ offered: (connections * samples * 1000) / pauseMs, accepted });
+  const request = `${samples} ${series}`;
+  const best = Math.max(accepted, bestByRequest.get(request) ?? 0);
+  bestByRequest.set(request, best);
+  if (pauseMs > 0 && !isReference)
+    curve.push({ offered: (connections * samples * 1000) / pauseMs, accepted });
   return {
     figure: 'below the best rate',
     value: Math.round(100 * (1 - accepted / best)),

@@ -2,11 +2,16 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
+/** The series of a load of writes. */
+export const backlogSeries = 200_000;
+
 export type Load =
   | {
       readonly kind: 'writes';
       readonly connections: number;
+      /** The samples and the series in one request. */
       readonly samples: number;
+      readonly series: number;
       readonly pauseMs: number;
     }
   | {

@@ -8,9 +8,8 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { Backlog } from './backlog.ts';
-import type { Load, LoadOutcome, LoadSpec } from './load.ts';
+import { backlogSeries, type Load, type LoadOutcome, type LoadSpec } from './load.ts';
 
-const backlogSeries = 200_000;
 const graphSamples = 60;
 const wideGraphPoints = [30, 120, 480] as const;
 /** Prometheus' `remote_timeout`, `min_backoff` and `max_backoff`. */
@@ -56,8 +55,7 @@ async function deliver(client: number, path: string, body?: Uint8Array): Promise
 /** Each of these prepares its load, and returns the function that starts it. */
 type Start = () => void;
 
-function writes({ connections, samples, pauseMs }: Load & { kind: 'writes' }): Start {
-  const series = Math.min(samples, backlogSeries / connections);
+function writes({ connections, samples, series, pauseMs }: Load & { kind: 'writes' }): Start {
   const backlogs = Array.from(
     { length: backlogSeries / series },
     (_, i) => new Backlog(i * series, series, backlogStartMs),

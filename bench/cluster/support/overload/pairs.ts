@@ -14,7 +14,7 @@ import { Programs } from './programs.ts';
 const loads: Readonly<Record<string, Load>> = {
   graphs: { kind: 'graphs', clients: 20, series: 20_000 },
   'wide-graphs': { kind: 'wide graphs', clients: 6, series: 9_000 },
-  writes: { kind: 'writes', connections: 200, samples: 10_000, pauseMs: 1_000 },
+  writes: { kind: 'writes', connections: 200, samples: 10_000, series: 1_000, pauseMs: 1_000 },
   labels: { kind: 'targets', targets: 30, series: 1_000, labelBytes: 4_096 },
   targets: { kind: 'targets', targets: 20_000, series: 5, labelBytes: 8 },
   growth: { kind: 'growth', targets: 20, series: 20_000, intervalMs: 15_000, rules: 0 },
