@@ -207,9 +207,13 @@ async function runDay(context: Cleanup, day: Day): Promise<string[]> {
   const differences = [...(await real.differences(true)), ...(await ours.differences(false)), ...complaints];
   const write = (output: string): void => void process.stdout.write(output);
   const range = [`--start=${startMs / secondMs}`, `--end=${(startMs + day.durationMs) / secondMs}`];
-  // The two sides may scrape these targets an hour apart.
-  const ignored = '--ignore={job="hourly"}';
-  const exitCode = await runCli(['compare', real.url, ours.url, ignored, ...range], {
+  const ignored = [
+    // The two sides may scrape these targets an hour apart.
+    '--ignore={job="hourly"}',
+    // A failure can fall between two evaluations of one side only. The reference has judged this alert on each side.
+    '--ignore={alertname="flaky_down"}',
+  ];
+  const exitCode = await runCli(['compare', real.url, ours.url, ...ignored, ...range], {
     out: write,
     error: write,
   });
