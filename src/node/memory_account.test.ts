@@ -34,14 +34,13 @@ function fits(account: MemoryAccount, user: MemoryUser, mebibytes: number): bool
 /** A node with a limit of 100 MiB, and so with margins of 4 MiB. */
 function nodeWith(vacatedMebibytes = 0) {
   const clock = new VirtualClock();
-  const process = { used: 0, buffers: 0, heap: 0, cached: 0, shrunk: 0 };
+  const process = { used: 0, buffers: 0, heap: 0, cached: 0 };
   const account = new MemoryAccount(100 * mebibyte, clock, {
     usedBytes: () => (process.used + process.cached) * mebibyte,
     threadBytes: () => 0,
     heapShare: () => process.heap,
     bufferBytes: () => process.buffers * mebibyte,
     collect: () => undefined,
-    shrunkBytes: () => process.shrunk * mebibyte,
   });
   const dropCaches = (): void => {
     process.cached = 0;
@@ -202,14 +201,6 @@ test('a rule cannot take all that is free at once', () => {
   const { account, process } = nodeWith();
   process.used = 36;
   assert.deepEqual([fits(account, 'rule', 29), fits(account, 'rule', 31)], [true, false]);
-});
-
-test('a rule cannot take the memory of a young generation that a collection has shrunk', () => {
-  const { account, process } = nodeWith();
-  process.used = 92;
-  assert.equal(fits(account, 'rule', 1.5), true);
-  process.shrunk = 2;
-  assert.equal(fits(account, 'rule', 1.5), false);
 });
 
 test('the new alerts of a storm stop earlier than the queries of rules', () => {

@@ -4,7 +4,7 @@
  */
 
 import { openSync, readSync } from 'node:fs';
-import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
+import { getHeapStatistics } from 'node:v8';
 import {
   beginShrinking,
   type Capacity,
@@ -77,8 +77,6 @@ interface ProcessMemory {
   heapShare(): number;
   /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
   collect(isUrgent: boolean): 'begun' | undefined;
-  /** How much smaller this thread's young generation is than before its forced collections. */
-  shrunkBytes?(): number;
   /** Begins a collection that does not stop the thread. */
   collectLater?(): void;
   /** Gives freed memory back to the system. Returns false where that is not possible. */
@@ -94,10 +92,6 @@ function readStatus(): string {
   statusBytes ??= Buffer.alloc(16 << 10);
   return statusBytes.toString('latin1', 0, readSync(statusFile, statusBytes, { position: 0 }));
 }
-
-const youngBytes = (): number =>
-  getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')?.physical_space_size ?? 0;
-let youngBytesMax = 0;
 
 const processMemory: ProcessMemory = {
   usedBytes() {
@@ -119,7 +113,6 @@ const processMemory: ProcessMemory = {
     return heap.used_heap_size / heap.heap_size_limit;
   },
   collect(isUrgent) {
-    youngBytesMax = Math.max(youngBytesMax, youngBytes());
     if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax[isUrgent ? 'urgent' : 'usual']) {
       beginShrinking();
       return 'begun';
@@ -127,7 +120,6 @@ const processMemory: ProcessMemory = {
     globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
     return undefined;
   },
-  shrunkBytes: () => Math.max(0, youngBytesMax - youngBytes()),
   collectLater: collectAfterRead,
   trim: returnFreedMemory,
 };
@@ -296,10 +288,7 @@ export class MemoryAccount implements MemoryUse {
 
   #refusalOfRule(bytes: number, work: MemoryClass): MemoryRefusal | undefined {
     const { queryBytes } = this.#read();
-    // A forced collection also releases the young generation, which can be half a margin. The thread takes that memory
-    // back within 100 ms of work, so it is not free.
-    const shrunkBytes = this.#process.shrunkBytes?.() ?? 0;
-    const roomBytes = this.#room(work) - shrunkBytes - (this.ledger.pendingBytes - bytes);
+    const roomBytes = this.#room(work) - (this.ledger.pendingBytes - bytes);
     // One allocation may take at most half of the room. Its estimate leaves out garbage, and rules may fill the node up
     // to the last margin, so there is little reserve for an error.
     if (2 * bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
