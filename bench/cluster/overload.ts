@@ -46,7 +46,7 @@ const loads: Readonly<Record<string, Row>> = {
   labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
   growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0 },
-  alerts: { kind: 'growth', targets: 16, series: 5_000, intervalMs, rules: 6 },
+  alerts: { kind: 'growth', targets: 16, series: 5_000, intervalMs, rules: 6, fillsMemory: true },
   graphs: { kind: 'graphs', clients: 60, series: 100_000 },
 };
 const units = {
