@@ -16,7 +16,7 @@ import { Programs } from './support/overload/programs.ts';
 import { incidentCount, intervalMs, Outside, targetCount } from './support/sick/outside.ts';
 
 type Row = Load & {
-  /** Its series stay in memory after the load, so the pressure remains and the peak may come later. */
+  /** Its series stay in memory after the load, so a node may still be nearly full, and the peak may come later. */
   readonly fillsMemory?: true;
   /** It sends the requests of the next row on few connections, which gives their best rate. */
   readonly isReference?: true;
@@ -45,7 +45,7 @@ const loads: Readonly<Record<string, Row>> = {
   'small-writes': writes(1_000, 2_000, 0),
   labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
-  growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0 },
+  growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0, fillsMemory: true },
   alerts: { kind: 'growth', targets: 16, series: 5_000, intervalMs, rules: 6, fillsMemory: true },
   graphs: { kind: 'graphs', clients: 60, series: 100_000 },
 };
@@ -71,6 +71,8 @@ const pageSecondsMax = (2 * intervalMs) / 1000 + 1 + 15;
 const pastLoss = /^(series_refused:|gap_recorded: .*(were not scraped|rule results are missing))/;
 /** Series that have filled the memory stay in it for six minutes, and the status must say so. */
 const pastLossAndItsMemory = new RegExp(`${pastLoss.source}|^memory_pressure:`);
+/** A full node refuses this part of `status/tsdb` like any large query, and still counts the series. */
+const uncountedValues = /label values were not counted .*close to its memory limit/;
 const ofOthers =
   'count_over_time(up{job="targets"}[10m]) or count_over_time(ALERTS{alertname!~"Storm.*"}[10m])';
 const disruption = /Removed a lagging replica|demot|worker crashed/i;
@@ -162,11 +164,11 @@ async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Fig
     yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
     yield* requestFigures(await requests);
     yield* pageFigures(outside, await incident);
-    const expected = load.fillsMemory ? pastLossAndItsMemory : pastLoss;
-    if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status, expected);
+    const isFull = (): boolean => load.fillsMemory === true && programs.isNearLimit;
+    if (size > 0) yield* statusFigures(nodes, disruptedBefore, await status, isFull);
     // The staleness markers of removed targets are only due now.
-    if (size > 0 && load.kind === 'growth') yield* aftermathFigures(nodes);
-    if (size > 0 && load.fillsMemory) await sleep(aftermathSeconds * 1000);
+    if (size > 0 && load.kind === 'growth') yield* aftermathFigures(nodes, isFull);
+    else if (size > 0 && load.fillsMemory) await sleep(aftermathSeconds * 1000);
     yield {
       figure: 'peak memory',
       value: Math.round((100 * programs.peakBytes) / limitBytes),
@@ -252,9 +254,9 @@ async function* statusFigures(
   nodes: readonly TestNode[],
   disruptedBefore: number,
   during: readonly string[],
-  expected: RegExp,
+  isFull: () => boolean,
 ): AsyncGenerator<Figure> {
-  const after = await problems(nodes, expected);
+  const after = await problems(nodes, isFull() ? pastLossAndItsMemory : pastLoss);
   yield {
     figure: 'elections, demotions, evictions',
     value: (await disruptions(nodes)) - disruptedBefore,
@@ -265,7 +267,7 @@ async function* statusFigures(
   yield { figure: 'problems 15 s later', value: after.length, unit: after.join('; '), max: 0 };
 }
 
-async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Figure> {
+async function* aftermathFigures(nodes: readonly TestNode[], isFull: () => boolean): AsyncGenerator<Figure> {
   const urls = nodes.map(({ url }) => url);
   const requests = smallRequests(urls, targetCount, aftermathSeconds, false);
   await sleep(5_000);
@@ -274,7 +276,7 @@ async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Fig
     warnings?: string[];
   };
   const series = data?.headStats.numSeries ?? 0;
-  const isWhole = series > 0 && warnings.length === 0;
+  const isWhole = series > 0 && warnings.every((text) => isFull() && uncountedValues.test(text));
   yield {
     figure: 'afterwards, status/tsdb is incomplete',
     value: Number(!isWhole),
@@ -282,7 +284,7 @@ async function* aftermathFigures(nodes: readonly TestNode[]): AsyncGenerator<Fig
     max: 0,
   };
   for (const one of requestFigures(await requests)) yield { ...one, figure: `afterwards, ${one.figure}` };
-  const left = await problems(nodes, pastLoss);
+  const left = await problems(nodes, isFull() ? pastLossAndItsMemory : pastLoss);
   yield { figure: 'problems 35 s later', value: left.length, unit: left.join('; '), max: 0 };
 }
 

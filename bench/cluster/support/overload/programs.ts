@@ -8,6 +8,8 @@ import { usageOf } from '../../../peers/process.ts';
 import type { Outside } from '../sick/outside.ts';
 
 const watchIntervalMs = 50;
+/** Above this share of its limit, a node reports `memory_pressure`, and for 10 s afterwards. */
+const pressure = { share: 0.84, shownMs: 15_000 };
 const jobs = ['load', 'second-load'];
 const bytesOf = ({ pid }: Server): number => usageOf(pid).anonymousBytes || 0;
 const ballast = new URL('../../../../test/e2e/limits/taken_memory.ts', import.meta.url);
@@ -27,6 +29,7 @@ export class Programs {
   readonly targetsFiles: readonly string[] = jobs.map((job) => this.nodes.file(`${job}.json`, '[]'));
   servers: readonly Server[] = [];
   peakBytes = 0;
+  #pressureEndMs = 0;
   #filledBytes = 0;
   #alertmanager: Server | undefined;
   #watch: NodeJS.Timeout | undefined;
@@ -44,9 +47,15 @@ export class Programs {
       for (const server of this.#running()) {
         const bytes = bytesOf(server);
         this.peakBytes = Math.max(this.peakBytes, bytes);
+        if (bytes > pressure.share * limitBytes) this.#pressureEndMs = Date.now() + pressure.shownMs;
         if (bytes > limitBytes) void server.kill();
       }
     }, watchIntervalMs);
+  }
+
+  /** Whether the kernel's figures have lately shown a program near its limit. */
+  get isNearLimit(): boolean {
+    return Date.now() < this.#pressureEndMs;
   }
 
   /** Of the fullest program. */
