@@ -12,7 +12,7 @@ import { query } from '../../../harness/api.ts';
 import { Server } from '../../../harness/child.ts';
 import type { TestNode } from '../../../harness/node.ts';
 import { startNode, TestNodes, testDirectory } from '../../../harness/nodes.ts';
-import { skipWithoutPeers as skip } from '../programs.ts';
+import { skipWithoutPeers as skip, startReal } from '../programs.ts';
 import { alertsOf, isInSync, Switch } from './switch.ts';
 
 async function waitsFor(node: TestNode, ...causes: RegExp[]): Promise<void> {
@@ -76,18 +76,13 @@ test('the takeover waits for a retention if the default would drop history, and 
   const samples = nodes.file('history.txt', `old 1 ${seconds(40)}\nold 2 ${seconds(1)}\n# EOF\n`);
   const blocks = join(nodes.directory, 'prometheus');
   execFileSync(peerPath('promtool'), ['tsdb', 'create-blocks-from', 'openmetrics', samples, blocks]);
-  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const [port = 0] = await freePorts(1);
   const retention = '--storage.tsdb.retention.time=90d';
-  const config = `--config.file=${nodes.file('prometheus.yml', '{}')}`;
-  const server = new Server(
-    'prometheus',
-    [`--web.listen-address=${address}`, config, `--storage.tsdb.path=${blocks}`, retention],
-    `${blocks}.log`,
-    address,
-    { executable: peerPath('prometheus') },
-  );
-  context.after(() => server.kill());
-  await server.restart();
+  const server = await startReal(context, 'prometheus', port, [
+    `--config.file=${nodes.file('prometheus.yml', '{}')}`,
+    `--storage.tsdb.path=${blocks}`,
+    retention,
+  ]);
 
   const takeOver = `--take-over=${server.url}`;
   const forgetful = await nodes.start({ name: 'node', flags: [takeOver] });
