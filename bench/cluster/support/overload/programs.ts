@@ -8,7 +8,7 @@ import { usageOf } from '../../../peers/process.ts';
 import type { Outside } from '../sick/outside.ts';
 
 const watchIntervalMs = 50;
-/** Above this share of its limit, a node reports `memory_pressure`, and for 10 s afterwards. */
+/** Above this share of its limit, a node reports `memory_pressure`, and for 10 s afterwards. Another 5 s allow for the status request. */
 const pressure = { share: 0.84, shownMs: 15_000 };
 const jobs = ['load', 'second-load'];
 const bytesOf = ({ pid }: Server): number => usageOf(pid).anonymousBytes || 0;
