@@ -106,22 +106,25 @@ export class Evaluator {
     const { slotMs, signal, round } = step;
     const batches = step.retriedSlotMs === undefined ? this.#batches : undefined;
     const batched = await batches?.take(index, slotMs - this.#group.queryOffsetMs, signal, round);
-    const isSlow = this.#parts.large.isRunning(rule) || this.#parts.large.isResting(rule);
-    if (isSlow && rule instanceof AlertingRule && (await this.#defers(rule, step))) return;
+    const { large } = this.#parts;
+    const isSlow = rule instanceof AlertingRule && (large.isRunning(rule) || large.isResting(rule));
+    // Once the storm is over, the rule's own query costs no more than a count.
+    const countsFirst = isSlow && (large.isRunning(rule) || rule.status.results > smallAlertsMax);
+    if (countsFirst && (await this.#defers(rule, await this.#count(rule, step), step))) return;
     const startMs = clock.monotonicMs() - (batched?.durationMs ?? 0);
     const wasFailing = rule.status.health === 'err';
     const run: RuleRun = { index, rule, wasFailing, startMs, samples: [], durationMs: 0 };
     const response = this.#query(index, rule, batched?.answer, step);
     const results = (await response.catch(() => undefined))?.vector.length ?? 0;
+    if (isSlow && !countsFirst && (await this.#defers(rule, results, step))) return;
     Object.assign(rule.status, { results, evaluatedResults: results, isDeferred: false });
     if (rule instanceof RecordingRule || results + rule.alertCount <= smallAlertsMax)
       return this.#apply(run, response, step);
     return this.#runLarge(rule, step, (own) => this.#apply(run, response, own));
   }
 
-  /** Whether the rule leaves this evaluation out. It only counts its results then, which the shards do at a fraction of the cost. */
-  async #defers(rule: AlertingRule, step: Step): Promise<boolean> {
-    const { slotMs, signal } = step;
+  /** The shards count a rule's results at a fraction of the cost of returning them. */
+  async #count(rule: AlertingRule, { slotMs, signal }: Step): Promise<number> {
     const count = await this.#parts.recovery
       .prepare(rule, slotMs, signal)
       .then(() =>
@@ -133,8 +136,13 @@ export class Evaluator {
         ),
       )
       .catch(() => undefined);
+    return count?.vector[0]?.value ?? 0;
+  }
+
+  /** Whether a rule that is resting, or still busy with its last alerts, leaves this evaluation out. */
+  async #defers(rule: AlertingRule, results: number, step: Step): Promise<boolean> {
     const { status } = rule;
-    status.results = count?.vector[0]?.value ?? 0;
+    status.results = results;
     status.isDeferred = status.results > smallAlertsMax && !hasHalved(rule, status.evaluatedResults);
     // The end of a storm need not wait for the end of the rest. While it waits for the last posts, the rule is only late.
     if (!status.isDeferred && !this.#parts.large.isRunning(rule)) return false;

@@ -139,6 +139,23 @@ test('a resting rule only counts its results, until they have halved', async () 
   assert.deepEqual([firingIn(storm.group).length, storm.status], [4_000, '']);
 });
 
+test('after its storm, a resting rule runs one query in each interval, and a new storm still waits for the end of the rest', async () => {
+  const storm = Object.assign(new Storm(), { series: 8_000, postMs: 4_000 });
+  await storm.run(4);
+  Object.assign(storm, { series: 0, postMs: 0 });
+  await storm.run(1);
+  storm.world.queried.length = 0;
+  await storm.run(2);
+  storm.series = 8_000;
+  await storm.run(2);
+  const queries = storm.world.queried
+    .filter((text) => text.includes('many'))
+    .map((text) => text.split('@')[0]);
+  assert.deepEqual(queries, ['many', 'many', 'many', 'count(many\n)']);
+  assert.deepEqual(firingIn(storm.group), []);
+  assert.match(storm.status, /^rules_slow: Rule "Storm"/);
+});
+
 test('a rule that is still sending the end of a storm is reported once it is a minute late', async () => {
   const storm = Object.assign(new Storm(), { postMs: 0 });
   await storm.run(1);

@@ -7,8 +7,9 @@ import type { RuleGroupDeps } from './group_deps.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { BatchQueryFunc, QueryResponse } from './types.ts';
 
-/** An expression is the name of the metric that it reads; `any` has no name, and `large` reads many samples. */
+/** An expression is the name of the metric that it reads; `any` has no name, and `large` reads many samples. `stale-9` finds nine stale series. */
 function responseTo(expr: string): QueryResponse {
+  if (expr.startsWith('stale-')) return { ...responseTo('none'), seriesRead: Number(expr.slice(6)) };
   const samplesRead = expr === 'large' ? 1e6 : Number(expr !== 'none');
   return {
     vector: expr === 'none' ? [] : vector([{ of: expr }, 1]),
@@ -59,6 +60,16 @@ test('rules share a request from their first evaluation on, and still see what e
   ]);
   assert.equal(await next(), '[a none] write [r] write [ALERTS] write [any b large] write');
   assert.equal(await next(), '[a none?] write [r] write [ALERTS] write [any b] write large write');
+});
+
+test('stale series count towards the size of a batch, and are not looked for before the query reads them again', async () => {
+  const { next } = setUp([
+    { alert: 'A', expr: 'none' },
+    { alert: 'B', expr: 'stale-9' },
+    { alert: 'C', expr: 'stale-80000' },
+  ]);
+  await next();
+  assert.equal(await next(), '[none? stale-9] stale-80000');
 });
 
 test("queries that a batch did not evaluate run alone, as do templates' queries", async () => {

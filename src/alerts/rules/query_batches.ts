@@ -20,7 +20,7 @@ const newCost = costMax / 16;
 interface Known {
   /** Undefined: any. */
   readonly metrics: readonly string[] | undefined;
-  /** Undefined until the rule's latest evaluation has had a result, and 0 if that read no sample. */
+  /** Undefined until the rule's latest evaluation has had a result, and 0 if that found no series. */
   cost: number | 'new' | undefined;
 }
 
@@ -85,7 +85,9 @@ export class QueryBatches {
 
   /** Notes the answer that a rule got, from a batch or alone. */
   answered(index: number, { samplesRead, seriesRead }: QueryResponse): void {
-    this.#knownOf(index).cost = samplesRead && (seriesRead ?? samplesRead) + samplesRead / samplesPerSeries;
+    // A stale series gives no sample, but it takes as long to read as any other.
+    this.#knownOf(index).cost =
+      samplesRead === undefined ? undefined : (seriesRead ?? samplesRead) + samplesRead / samplesPerSeries;
   }
 
   #knownOf(index: number): Known {

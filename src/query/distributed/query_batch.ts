@@ -13,7 +13,7 @@ import { batching } from './request_batches.ts';
 
 export interface BatchedQuery {
   readonly expr: string;
-  /** It succeeded last time without reading a sample, so its selectors probably still match nothing. */
+  /** It succeeded last time without finding a series, so its selectors probably still match nothing. */
   readonly wasEmpty: boolean;
   /** Its size is unknown. It runs under low limits, so that it fails early if it is too large for a batch. */
   readonly isNew?: boolean;
