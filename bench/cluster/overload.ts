@@ -20,6 +20,8 @@ type Row = Load & {
   readonly fillsMemory?: true;
   /** It sends the requests of the next row on few connections, which gives their best rate. */
   readonly isReference?: true;
+  /** The row of writes that runs before it, and whose rate it must nearly reach. */
+  readonly comparedWith?: string;
 };
 type Writes = Row & { kind: 'writes' };
 
@@ -32,17 +34,20 @@ const writes = (connections: number, samples = 10_000, pauseMs = 1_000): Writes 
   pauseMs,
 });
 const reference = (load: Writes, connections: number): Row => ({ ...load, connections, isReference: true });
-/** The writes are in the order of the load that they offer. */
+/**
+ * The writes are in the order of the load that they offer. A sample costs more in a request with many samples of few series,
+ * even without overload, so the loads from 1,000 connections on are compared with their own requests.
+ */
 const loads: Readonly<Record<string, Row>> = {
   'writes-20': writes(20),
-  'writes-80': writes(80),
-  'writes-200': writes(200),
+  'writes-80': { ...writes(80), comparedWith: 'writes-20' },
+  'writes-200': { ...writes(200), comparedWith: 'writes-80' },
   'writes-1000-on-200': reference(writes(1_000), 200),
-  'writes-1000': writes(1_000),
+  'writes-1000': { ...writes(1_000), comparedWith: 'writes-1000-on-200' },
   'writes-2500-on-250': reference(writes(2_500), 250),
-  'writes-2500': writes(2_500),
+  'writes-2500': { ...writes(2_500), comparedWith: 'writes-2500-on-250' },
   'small-writes-100': reference(writes(1_000, 2_000, 0), 100),
-  'small-writes': writes(1_000, 2_000, 0),
+  'small-writes': { ...writes(1_000, 2_000, 0), comparedWith: 'small-writes-100' },
   labels: { kind: 'targets', targets: 60, series: 5_000, labelBytes: 4_096, fillsMemory: true },
   targets: { kind: 'targets', targets: 150_000, series: 5, labelBytes: 8 },
   growth: { kind: 'growth', targets: 60, series: 100_000, intervalMs: 15_000, rules: 0, fillsMemory: true },
@@ -58,7 +63,9 @@ const units = {
 };
 
 const setting = (name: string): string | undefined => process.env[`TORCHRING_BENCH_${name}`];
-const rows = setting('ROWS')?.split(',') ?? [...Object.keys(loads), 'pairs'];
+const rows = [
+  ...new Set((setting('ROWS')?.split(',') ?? [...Object.keys(loads), 'pairs']).flatMap(withEarlier)),
+];
 const sizes = (setting('NODES') ?? '3,1,0').split(',').map(Number);
 const seconds = Number(setting('SECONDS') ?? 75);
 const limitBytes = Number(setting('GIB') ?? 2) * 2 ** 30;
@@ -77,13 +84,18 @@ const ofOthers =
   'count_over_time(up{job="targets"}[10m]) or count_over_time(ALERTS{alertname!~"Storm.*"}[10m])';
 const disruption = /Removed a lagging replica|demot|worker crashed/i;
 
+function withEarlier(row: string): string[] {
+  const earlier = loads[row]?.comparedWith;
+  return earlier === undefined ? [row] : [...withEarlier(earlier), row];
+}
+
 export default async function* overload(): AsyncGenerator<Figure> {
   const curves = new Map<string, Point[]>();
   for (const size of sizes) {
     const name = ['Prometheus', '1 node'][size] ?? `${size} nodes`;
     const curve: Point[] = [];
     curves.set(name, curve);
-    const rates = { curve, bestByRequest: new Map<string, number>() };
+    const rates = { curve, byRow: new Map<string, number>() };
     for (const row of rows.filter((one) => one !== 'pairs'))
       for await (const { max, ...one } of run(row, size, rates))
         yield {
@@ -122,8 +134,7 @@ function saveLogs(prefix: string, { servers }: Programs): void {
 /** The write rates of one size of cluster so far. */
 interface Rates {
   readonly curve: Point[];
-  /** By the samples and series in a request. */
-  readonly bestByRequest: Map<string, number>;
+  readonly byRow: Map<string, number>;
 }
 
 async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Figure> {
@@ -158,7 +169,7 @@ async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Fig
     await Promise.all([thread.terminate(), sleep(size === 0 ? 0 : lingersMs(load) + recoveryMs)]);
 
     yield { figure: 'done', value: done / seconds, unit: units[load.kind] };
-    if (load.kind === 'writes') yield rateFigure(load, done / seconds, rates);
+    if (load.kind === 'writes') yield* rateFigures(row, load, done / seconds, rates);
     for (const [code, value] of Object.entries(responses))
       yield { figure: `status ${code}`, value, unit: 'requests' };
     yield { figure: 'scrapes missed', value: (100 * missed) / due / targetCount, unit: '%', max: 5 };
@@ -199,23 +210,21 @@ async function* run(row: string, size: number, rates: Rates): AsyncGenerator<Fig
 const lingersMs = (load: Load): number =>
   load.kind === 'growth' && load.rules > 0 ? 2 * load.intervalMs : 0;
 
-/**
- * The cost of a sample depends on the samples and series in its request, even without overload. So a load is compared only with the same requests.
- * Only the loads with a pause offer a fixed rate, and join the curve.
- */
-function rateFigure(
-  { connections, samples, series, pauseMs, isReference }: Writes,
+/** Only the loads with a pause offer a fixed rate, and join the curve. */
+function* rateFigures(
+  row: string,
+  { connections, samples, pauseMs, isReference, comparedWith }: Writes,
   accepted: number,
-  { curve, bestByRequest }: Rates,
-): Figure {
-  const request = `${samples} ${series}`;
-  const best = Math.max(accepted, bestByRequest.get(request) ?? 0);
-  bestByRequest.set(request, best);
+  { curve, byRow }: Rates,
+): Generator<Figure> {
+  byRow.set(row, accepted);
   if (pauseMs > 0 && !isReference)
     curve.push({ offered: (connections * samples * 1000) / pauseMs, accepted });
-  return {
-    figure: 'below the best rate',
-    value: Math.round(100 * (1 - accepted / best)),
+  if (comparedWith === undefined) return;
+  const share = accepted / (byRow.get(comparedWith) as number);
+  yield {
+    figure: `below ${comparedWith}`,
+    value: Math.max(0, Math.round(100 * (1 - share))),
     unit: '%',
     max: 30,
   };
