@@ -20,8 +20,10 @@ const handoffTurnMs = 10_000;
 
 interface Deps extends InboundDeps {
   readonly log: Logger;
-  /** Sends a block to the followers that writes wait for. */
-  readonly passOn: (copy: BlockCopy) => Promise<void>;
+  /** Sends a block to the followers that writes wait for, and resolves with their streams. */
+  readonly passOn: (copy: BlockCopy) => Promise<ReadonlySet<number>>;
+  /** Makes the followers hand off a block that they have taken and this replica has not stored. */
+  readonly syncAgain: () => void;
   /** Resolves when those followers have everything that this replica has. */
   readonly barrier: () => Promise<void>;
 }
@@ -147,7 +149,7 @@ export class FrameReceiver {
     { shard, epoch, dataEpoch: placedSince }: ReplicaFrame,
     frames: readonly ReplicaFrame[],
   ): Promise<FrameStatus> {
-    const { view, passOn, barrier } = this.#deps;
+    const { view, barrier } = this.#deps;
     const isOwner = (): boolean => view.owns(shard) && view.table.shards[shard]?.epoch === epoch;
     if (!isOwner()) return 'stale';
     // Queries with this node's table would treat series as complete that now span two shards.
@@ -156,12 +158,9 @@ export class FrameReceiver {
     const stored: Promise<unknown>[] = [];
     let status: FrameStatus = 'ok';
     for (const frame of frames) {
-      const { kind, lastDeletion = 0 } = frame;
+      const { kind } = frame;
       if (!isOwner()) return 'stale';
-      if (blockKinds.has(kind))
-        status = await this.#blocks.take(frame, handoffTurnMs, {
-          passOn: (copy) => passOn({ ...copy, lastDeletion }),
-        });
+      if (blockKinds.has(kind)) status = await this.#takeHandedOffBlock(frame);
       else if (kind !== 'begin') {
         const taken = stream.take(frame);
         // Avoids an unhandled rejection if this method returns before it awaits the frame.
@@ -175,5 +174,19 @@ export class FrameReceiver {
     // The handoff does not count if this node has lost the ownership or the quorum meanwhile.
     if (!isOwner()) return 'stale';
     return view.isProvisional ? 'failed' : status;
+  }
+
+  async #takeHandedOffBlock(frame: ReplicaFrame): Promise<FrameStatus> {
+    const { kind, lastDeletion = 0 } = frame;
+    let streams: ReadonlySet<number> | undefined;
+    const status = await this.#blocks.take(frame, handoffTurnMs, {
+      passOn: async (copy) => {
+        streams = await this.#deps.passOn({ ...copy, lastDeletion });
+      },
+      takenBy: () => streams,
+    });
+    // The followers may have the block by now, and its sender may never try again.
+    if (kind === 'blockEnd' && status === 'noBlock') this.#deps.syncAgain();
+    return status;
   }
 }

@@ -136,8 +136,11 @@ export class InboundStream {
   #takeStamps(frame: ReplicaFrame): Promise<void> {
     const { syncTarget: target, syncSource: source, lastSequence } = this.#store;
     const reader = new ByteReader(frame.bytes);
-    if (frame.kind === 'blockMark')
-      return target.markBlocks({ fromMs: reader.f64(), toMs: reader.f64() }, originOf(frame));
+    if (frame.kind === 'blockMark') {
+      const [fromMs, toMs] = [reader.f64(), reader.f64()];
+      const checksum = reader.remaining > 0 ? reader.u32() : undefined;
+      return target.markBlocks({ fromMs, toMs, checksum }, originOf(frame));
+    }
     const [stamps, stamp] = [readStampVector(reader), frame.place?.stamp];
     if (frame.kind !== 'adopt' && source.missing(stamps) !== undefined) this.#deps.onAhead();
     else if (stamp !== undefined) target.checkpoint(lastSequence, stamp);

@@ -99,8 +99,6 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
   #lastWrite = 0;
   /** The latest sync of each follower. */
   readonly #syncs = new WeakMap<Follower, FollowerSync>();
-  /** The streams whose followers have taken the block that is being added. */
-  #hasBlock: ReadonlySet<number> = new Set();
   /** Defined while deletions are being applied: the operations that wait for them. */
   #held: Operation[] | undefined;
 
@@ -125,7 +123,8 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       view,
       log,
       clock: context.clock,
-      passOn: (copy) => this.#passOnAhead(copy),
+      passOn: (copy) => this.#passOn(copy),
+      syncAgain: () => this.#syncAgain(),
       barrier: () => this.#store.barrier(),
       onSynced: () => this.#deps.onSynced(this.#store.shard),
       onAhead: () => this.#deps.onAhead(this.#store.shard),
@@ -340,7 +339,7 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
     const [id, write] = [++this.#lastWrite, Promise.withResolvers<void>()];
     this.#writes.set(id, write);
     const record = bytes && { bytes, lastDeletion: this.#lastDeletion, ...options };
-    this.#dispatchNow({ type: 'write', id, record, hasBlock: this.#hasBlock });
+    this.#dispatchNow({ type: 'write', id, record });
     return write.promise;
   };
 
@@ -458,12 +457,11 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
 
   async #addBlock(copy: BlockCopy, fence: WriteFence | undefined): Promise<void> {
     if (fence !== undefined) assertOwner(this.#deps.view, fence);
-    const hasBlock = await this.#passOn(copy);
-    const passOn = async (): Promise<void> => {
-      this.#hasBlock = hasBlock;
-    };
-    await passOn();
-    const intake = await this.#store.receiveBlock(copy.head, { passOn, isAlwaysLogged: true });
+    const streams = await this.#passOn(copy);
+    const intake = await this.#store.receiveBlock(copy.head, {
+      takenBy: () => streams,
+      isAlwaysLogged: true,
+    });
     // The followers have applied that deletion to the block, and this replica may not.
     if (copy.lastDeletion !== this.#lastDeletion)
       throw new CodedError(actorErrorCodes.unavailable, 'series were deleted while the block was stored');
@@ -481,10 +479,6 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       if (progress.name === 'idle') continue;
       this.#later(Promise.resolve({ type: 'failed', follower, stream: progress.stream }));
     }
-  }
-
-  async #passOnAhead(copy: BlockCopy): Promise<void> {
-    this.#hasBlock = await this.#passOn(copy);
   }
 
   /**

@@ -109,7 +109,7 @@ export {
   SampleVerdict,
 } from './shard/write/verdicts.ts';
 export type { NewSeries, SampleParts } from './wal/record.ts';
-export type { ForeignOrigin, Missing } from './wal/stamp_log.ts';
+export type { ForeignOrigin, MarkedRange, Missing } from './wal/stamp_log.ts';
 export {
   hasStamp,
   noStamps,

@@ -557,6 +557,24 @@ export const testedMutations: readonly Mutation[] = [
     'if (!connecting.has(attempt)) throw',
     'if (false) throw',
   ]),
+  ...noticedBy(
+    'regression',
+    'src/storage/replication/sync/sync.test.ts',
+    [
+      'the record of one block stands for another',
+      'storage/tsdb/wal/stamp_log',
+      'a.checksum === b.checksum && ',
+      '',
+      'record of another block',
+    ],
+    [
+      'a failed handoff leaves its block on the followers',
+      'storage/replication/frame_receiver',
+      'this.#deps.syncAgain();',
+      ';',
+      'block of a handoff',
+    ],
+  ),
   ...noticedBy('regression', 'src/storage/tsdb/retention/downsample.test.ts', [
     'a late sample stays beside its summary',
     'storage/tsdb/retention/downsample',

@@ -124,16 +124,8 @@ export interface Sent extends OfStream {
 export type Event =
   /** `inheritedEpoch`: an epoch in which this replica may have proposed joins before it restarted. */
   | { readonly type: 'cluster'; readonly cluster: ClusterState; readonly inheritedEpoch: number | undefined }
-  /**
-   * A write without a record waits only for the fence. `hasBlock`: the streams whose followers were sent the
-   * record's block.
-   */
-  | {
-      readonly type: 'write';
-      readonly id: number;
-      readonly record: LiveRecord | undefined;
-      readonly hasBlock?: ReadonlySet<number>;
-    }
+  /** A write without a record waits only for the fence. */
+  | { readonly type: 'write'; readonly id: number; readonly record: LiveRecord | undefined }
   | ({ readonly type: 'stored' } & Sent)
   | ({ readonly type: 'failed' | 'behind' } & OfStream)
   | ({ readonly type: 'synced'; readonly sequence: number } & OfStream)

@@ -78,7 +78,7 @@ function syncIfAwaited(state: ReplicaState, follower: Follower): void {
   if (follower.progress.name === 'idle' && isAwaited(state, follower)) becomeSyncing(state, follower);
 }
 
-function onWrite(state: ReplicaState, { id, record, hasBlock }: EventOf<'write'>): void {
+function onWrite(state: ReplicaState, { id, record }: EventOf<'write'>): void {
   const { followers, fence, now } = state;
   const write = { id, sinceMs: now.monotonicMs, waitsFor: fence === undefined ? 1 : 2 };
   fence?.writes.push(write);
@@ -88,7 +88,7 @@ function onWrite(state: ReplicaState, { id, record, hasBlock }: EventOf<'write'>
       const { progress } = follower;
       if (
         record.blockRange !== undefined &&
-        (progress.name === 'idle' || hasBlock?.has(progress.stream) !== true)
+        (progress.name === 'idle' || record.hasBlock?.has(progress.stream) !== true)
       )
         skipBlock(state, follower);
       addRecord(state, follower, queued, write);

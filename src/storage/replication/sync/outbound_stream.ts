@@ -2,12 +2,12 @@
 import { ByteWriter } from '../../../lib/base/index.ts';
 import { compressSamples } from '../../shards/index.ts';
 import {
+  type MarkedRange,
   type PreparedRecord,
   type ShardReader,
   type Stamp,
   type StampVector,
   type StreamRecords,
-  type TimeRange,
   writeStampVector,
 } from '../../tsdb/index.ts';
 import type { FrameKind, FrameTarget, ReplicaFrame } from '../frames.ts';
@@ -23,7 +23,7 @@ export interface OutboundRecord {
   readonly stamp?: Stamp | undefined;
   readonly lastDeletion: number;
   readonly isBulk?: boolean | undefined;
-  readonly blockRange?: TimeRange | undefined;
+  readonly blockRange?: MarkedRange | undefined;
 }
 
 export class OutboundStream {
@@ -70,10 +70,11 @@ export class OutboundStream {
     this.#add('headPart', bytes, lastDeletion);
   }
 
-  blockMark({ fromMs, toMs }: TimeRange, stamp?: Stamp): void {
-    const range = new ByteWriter(16);
+  blockMark({ fromMs, toMs, checksum }: MarkedRange, stamp?: Stamp): void {
+    const range = new ByteWriter(20);
     range.f64(fromMs);
     range.f64(toMs);
+    if (checksum !== undefined) range.u32(checksum);
     this.#add('blockMark', range.finish(), 0, stamp);
   }
 

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { CodedError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
-import { batchOf } from '../../tsdb/testing/fixtures.ts';
+import { type BlockCopy, openStoreDirectory, type ShardStore } from '../../tsdb/index.ts';
+import { batchOf, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { copyShard } from '../../tsdb/testing/shard_copy.ts';
 import { beginMs, Pair } from '../testing/pair.ts';
 
@@ -172,6 +174,96 @@ test('a block that the owner passed on and never stored is handed off to it', as
   await pair.handOff();
   await pair.assertCaughtUp();
   assert.equal((await pair.stores[0].select(named('c'), 0, beginMs)).length, 1);
+});
+
+/** A store with one block of that metric. All such blocks have the same time range. */
+async function storeWithBlock(context: TestContext, name: string): Promise<ShardStore> {
+  const directory = await openStoreDirectory(
+    'store',
+    storeOptions({ openEngine: new MemoryDisk().openEngine }),
+  );
+  context.after(() => directory.close());
+  const store = await directory.openShard(0);
+  store.syncTarget.startStamping();
+  await store.append(batchOf([{ __name__: name }, beginMs - 7_200_000, 1]), {
+    epoch: 1,
+    nowMs: beginMs - 7_200_000,
+  });
+  await store.flushHead();
+  return store;
+}
+
+async function blockOf(context: TestContext, name: string): Promise<BlockCopy> {
+  for await (const copy of (await storeWithBlock(context, name)).copyBlocks(0, Infinity)) return copy;
+  assert.fail('the store has no block');
+}
+
+/** Begins an import, and holds it before the owner stores the block. `held` lets it continue, or fails it. */
+async function holdImport(
+  context: TestContext,
+  pair: Pair,
+  copy: BlockCopy,
+): Promise<[held: PromiseWithResolvers<void>, added: Promise<void>]> {
+  const [reached, held] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const hold = (): Promise<void> => {
+    reached.resolve();
+    return held.promise;
+  };
+  context.mock.method(pair.stores[0].syncTarget, 'expectBlock', hold, { times: 1 });
+  const added = pair.a.actor.ask<void>((replyTo) => ({ type: 'addBlock', copy, replyTo }), 60_000);
+  await pair.scheduler.runUntilSettled(reached.promise);
+  return [held, added];
+}
+
+test('a block that the owner never stored is handed off to it, also after the record of another block', async (context) => {
+  const pair = await Pair.open(context);
+  const [known, lost] = [await blockOf(context, 'known'), await blockOf(context, 'lost')];
+  await pair.addBlock(known);
+  const [held, added] = await holdImport(context, pair, lost);
+  await pair.addBlock(known);
+  held.reject(new CodedError('unavailable', 'no room'));
+  await assert.rejects(pair.scheduler.runUntilSettled(added));
+  await pair.pass(3_000);
+  assert.ok(pair.b.timesAhead > 0);
+  await pair.handOff();
+  await pair.assertCaughtUp();
+  assert.equal((await pair.stores[0].select(named('lost'), 0, beginMs)).length, 1);
+});
+
+test('a follower offers a block of a handoff that the owner passed on and never stored', async (context) => {
+  const pair = await Pair.open(context);
+  const sender = await storeWithBlock(context, 'lost');
+  context.mock.method(pair.stores[0].syncTarget, 'expectBlock', () => Promise.reject(new Error('the disk')), {
+    times: 1,
+  });
+  await pair.handOff(sender);
+  await pair.pass(3_000);
+  assert.ok(pair.b.timesAhead > 0);
+  await pair.handOff();
+  await pair.assertCaughtUp();
+});
+
+test('a follower does not offer the blocks whose records it has', async (context) => {
+  const pair = await Pair.open(context);
+  for (const name of ['first', 'second']) await pair.addBlock(await blockOf(context, name));
+  await pair.handOff(await storeWithBlock(context, 'third'));
+  await pair.restart();
+  await pair.assertCaughtUp();
+  assert.equal(pair.b.timesAhead, 0);
+});
+
+test('a replica that returns while a block is being added gets it, also after it has taken another block', async (context) => {
+  const pair = await Pair.open(context);
+  const [known, missed] = [await blockOf(context, 'known'), await blockOf(context, 'missed')];
+  await pair.addBlock(known);
+  const importing = Promise.withResolvers<Awaited<ReturnType<typeof holdImport>>>();
+  await pair.miss(() => holdImport(context, pair, missed).then(importing.resolve));
+  const [held, added] = await importing.promise;
+  await pair.assertCaughtUp();
+  await pair.addBlock(known);
+  held.resolve();
+  await pair.scheduler.runUntilSettled(added);
+  await pair.assertCaughtUp();
 });
 
 test('a replica that was down during a repeated import is still offered the block', async (context) => {

@@ -79,6 +79,8 @@ export interface AppendOptions {
 export interface BlockOptions {
   /** Gets the block before it becomes readable, and may reject it. */
   readonly passOn?: PassOn | undefined;
+  /** The streams whose followers have taken the block. Called when its WAL record is written. */
+  readonly takenBy?: () => ReadonlySet<number> | undefined;
   /**
    * The origin of the WAL record that represents the block. Default `own`. With `earlier` or `later`, the
    * sender's stream delivers that record before or after the block.

@@ -403,7 +403,7 @@ export class TsdbShard implements ShardStore {
 
   receiveBlock(
     head: Uint8Array,
-    { passOn, origin = 'own', isAlwaysLogged }: BlockOptions = {},
+    { passOn, takenBy, origin = 'own', isAlwaysLogged }: BlockOptions = {},
   ): Promise<BlockIntake | undefined> {
     if (this.isRetired) return Promise.reject(splitError());
     return receiveBlock(this.#deps, head, passOn, {
@@ -411,9 +411,10 @@ export class TsdbShard implements ShardStore {
       requestMaintenance: () => void this.#deps.requestMaintenance(this),
       onArriving: (header) =>
         origin === 'earlier' ? undefined : this.syncTarget.expectBlock(header, origin === 'later'),
-      onKnown: (header) => (isAlwaysLogged ? this.syncTarget.logBlock(header, 'own') : undefined),
+      onKnown: (header) =>
+        isAlwaysLogged ? this.syncTarget.logBlock(header, 'own', takenBy?.()) : undefined,
       onStored: (header) => {
-        if (origin !== 'earlier') this.syncTarget.logBlock(header, origin);
+        if (origin !== 'earlier') this.syncTarget.logBlock(header, origin, takenBy?.());
         if (header.epoch !== importedEpoch && !this.bucket.isRecalled(header))
           this.observer?.blockReceived(header.minTimeMs, header.maxTimeMs);
       },

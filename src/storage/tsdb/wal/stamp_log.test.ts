@@ -143,6 +143,17 @@ test('a block that a crash has left without its record is found again', () => {
   assert.deepEqual([replica.log.arriving?.fromMs, replica.log.arriving?.toMs], [1, 2]);
 });
 
+test('a crash finds each arriving block that no mark has named', () => {
+  const replica = new Replica();
+  const blocks = [1, 3, 5].map((fromMs) => ({ fromMs, toMs: fromMs + 1, checksum: fromMs }));
+  for (const block of blocks) replica.log.noteArriving(block);
+  for (const checksum of [undefined, 7]) replica.log.markBlocks({ fromMs: 1, toMs: 2, checksum }, true);
+  replica.log.markBlocks({ fromMs: 5, toMs: 6, checksum: 5 }, true);
+  write(replica, 0, 1);
+  replica.restart();
+  assert.deepEqual(replica.log.arriving, { fromMs: 1, toMs: 4 });
+});
+
 test('a violated invariant throws before anything is saved', () => {
   const faults: Record<string, (log: StampLog) => void> = {
     'every record is noted': (log) => log.note(5, 'own', 0),

@@ -33,6 +33,11 @@ export interface ForeignOrigin {
 /** `own`: this replica is the writer. `empty`: the record adds no samples. */
 export type RecordOrigin = 'own' | 'empty' | ForeignOrigin;
 
+/** The time range of received blocks. With a checksum it names one block, the same on every replica. */
+export interface MarkedRange extends TimeRange {
+  readonly checksum?: number | undefined;
+}
+
 /** Records of one span that another replica lacks. */
 export interface Missing {
   readonly from: number;
@@ -58,6 +63,8 @@ export class StampLog {
   #isOpen = false;
   /** The last stamp of this replica's writer. It stands for everything here, so a foreign record ends the writer. */
   #own: Stamp | undefined;
+  /** The blocks that await their marks. The saved state has only one range that covers them all. */
+  #arriving: readonly MarkedRange[] = [];
 
   constructor(deps: StampLogDeps) {
     this.#deps = deps;
@@ -80,7 +87,7 @@ export class StampLog {
     return this.#own;
   }
 
-  /** The range of a block that a crash may have left without a mark. */
+  /** The range of the blocks that may be stored without a mark, also after a crash. */
   get arriving(): TimeRange | undefined {
     return this.#state.arriving;
   }
@@ -123,6 +130,7 @@ export class StampLog {
 
   #replace(state: StampState, lastSequence: number): void {
     this.#state = state;
+    this.#arriving = state.arriving === undefined ? [] : [state.arriving];
     this.#lastSequence = lastSequence;
     this.#isOpen = false;
     this.#own = undefined;
@@ -221,16 +229,41 @@ export class StampLog {
     });
   }
 
-  /** A received block is marked ahead of the record that stands for it, and a flush ahead of its blocks. */
-  markBlocks({ fromMs, toMs }: TimeRange, isReceived: boolean): void {
+  /**
+   * A received block is marked ahead of the record that stands for it, and a flush ahead of its blocks. An arriving block
+   * waits for a mark that names it: the stamp of another block's record does not stand for it, even if the ranges are equal.
+   */
+  markBlocks(range: MarkedRange, isReceived: boolean): void {
+    const { fromMs, toMs } = range;
     this.#state.marks.push({ sequence: this.#lastSequence + Number(isReceived), fromMs, toMs, isReceived });
-    if (isReceived) this.#state.arriving = undefined;
+    this.#setArriving(this.#arrivingExcept(range));
     this.save();
   }
 
-  noteArriving({ fromMs, toMs }: TimeRange): void {
-    this.#state.arriving = { fromMs, toMs };
+  noteArriving(block: MarkedRange): void {
+    this.#setArriving([...this.#arrivingExcept(block), block]);
     this.save();
+  }
+
+  isArriving(block: MarkedRange): boolean {
+    return this.#arriving.some((one) => isSameBlock(one, block));
+  }
+
+  /** To be followed at once by a mark of their range, which saves the state. */
+  clearArriving(): void {
+    this.#setArriving([]);
+  }
+
+  #arrivingExcept(block: MarkedRange): MarkedRange[] {
+    return this.#arriving.filter((one) => !isSameBlock(one, block));
+  }
+
+  #setArriving(blocks: readonly MarkedRange[]): void {
+    this.#arriving = blocks;
+    this.#state.arriving = blocks.reduce<TimeRange | undefined>(
+      (all, one) => hull(all ?? one, one),
+      undefined,
+    );
   }
 
   marksSince(sequence: number): BlockMark[] {
@@ -289,6 +322,9 @@ const hull = (a: TimeRange, b: TimeRange): TimeRange => ({
   fromMs: Math.min(a.fromMs, b.fromMs),
   toMs: Math.max(a.toMs, b.toMs),
 });
+
+const isSameBlock = (a: MarkedRange, b: MarkedRange): boolean =>
+  a.checksum !== undefined && a.checksum === b.checksum && a.fromMs === b.fromMs && a.toMs === b.toMs;
 
 /** The first sequence that the stamps do not cover, if the span went on for ever. */
 function firstLacked({ sequence, kind, stamp }: Span, vector: StampVector): number {

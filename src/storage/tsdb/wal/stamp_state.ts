@@ -46,7 +46,7 @@ export interface StampState {
   spans: Span[];
   checkpoints: Checkpoint[];
   marks: BlockMark[];
-  /** A block that is being added, and has no mark yet. */
+  /** Covers the blocks that are being added, and have no marks yet. */
   arriving: TimeRange | undefined;
 }
 

@@ -1,5 +1,5 @@
 /** How a shard hands its records to replication. */
-import type { TimeRange } from '../../integrity/incident.ts';
+import type { MarkedRange } from '../../wal/stamp_log.ts';
 import type { Stamp } from '../../wal/stamps.ts';
 
 export interface ReplicateOptions {
@@ -11,7 +11,9 @@ export interface ReplicateOptions {
   readonly isLogged?: boolean;
   readonly stamp?: Stamp | undefined;
   /** The record stands for a block that was received in this range. */
-  readonly blockRange?: TimeRange;
+  readonly blockRange?: MarkedRange;
+  /** The streams whose followers were sent that block. */
+  readonly hasBlock?: ReadonlySet<number> | undefined;
   /** The bytes are a part of a head that was handed off. */
   readonly isHeadPart?: boolean;
 }

@@ -4,12 +4,11 @@ import type { Labels, PastChanges } from '../../../../lib/model/index.ts';
 import type { BlockHeader } from '../../block/format/block_header.ts';
 import { StoreError } from '../../errors.ts';
 import type { GroupCommit } from '../../group_commit.ts';
-import type { TimeRange } from '../../integrity/incident.ts';
 import type { HeadStore } from '../../memory/head_store.ts';
 import { decodeHeadPart, type HeadPart } from '../../wal/head_part.ts';
 import { encodeHeadPartRecord, encodeSamples, noSamples, type SampleParts } from '../../wal/record.ts';
 import type { ShardWal } from '../../wal/shard_wal.ts';
-import type { ForeignOrigin, RecordOrigin } from '../../wal/stamp_log.ts';
+import type { ForeignOrigin, MarkedRange, RecordOrigin } from '../../wal/stamp_log.ts';
 import { hasStamp, type Stamp, type StampVector } from '../../wal/stamps.ts';
 import type { ShardWriter } from '../write/shard_writer.ts';
 import type { AppendOutcome } from '../write/verdicts.ts';
@@ -98,20 +97,28 @@ export class SyncTarget {
   accountForBlocks(hasBlocks: boolean): void {
     const { log } = this.#deps;
     if (log.stamps.isEmpty && hasBlocks) log.forgetStamps();
-    const { arriving } = log.stamps;
-    if (arriving !== undefined) this.#mark(arriving, {}).catch(() => undefined);
+    this.#markArriving();
   }
 
   /** An owner passes a block on before it stores it. If its record never follows, only this replica may have the block. */
   stopExpectingRecord(): void {
-    const { arriving } = this.#deps.log.stamps;
-    if (arriving === undefined) return;
+    if (this.#deps.log.stamps.arriving === undefined) return;
     try {
-      this.markBlocks(arriving, {}).catch(() => undefined);
+      this.#deps.writer.assertWritable();
+      this.#markArriving();
     } catch (error) {
       // The range stays noted, for the next call or the next start.
       if (!(error instanceof StoreError)) throw error;
     }
+  }
+
+  /** The record has no stamp, so every other replica counts as lacking these blocks. */
+  #markArriving(): void {
+    const { stamps } = this.#deps.log;
+    const { arriving } = stamps;
+    if (arriving === undefined) return;
+    stamps.clearArriving();
+    this.#mark(arriving, {}).catch(() => undefined);
   }
 
   /** To be awaited before a block is added that `logBlock` will be called for. */
@@ -124,23 +131,23 @@ export class SyncTarget {
   }
 
   /** To be called in the step in which the block is added. Failures show at the next barrier. */
-  logBlock(header: BlockHeader, origin: RecordOrigin | 'later'): void {
+  logBlock(header: BlockHeader, origin: RecordOrigin | 'later', hasBlock?: ReadonlySet<number>): void {
     const { log, payload } = this.#deps;
-    if (origin === 'later' && log.stamps.arriving !== undefined) return;
     const blockRange = rangeOf(header);
+    if (origin === 'later' && log.stamps.isArriving(blockRange)) return;
     this.#mark(blockRange, origin === 'later' ? {} : origin).catch(() => undefined);
     this.#deps.writer
-      .replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn, blockRange })
+      .replicate?.(copyOf(payload), { isLogged: true, stamp: log.stamps.lastOwn, blockRange, hasBlock })
       ?.catch(() => undefined);
   }
 
   /** Logs a record that stands for the blocks received in that range. */
-  markBlocks(range: TimeRange, origin: ForeignOrigin): Promise<void> {
+  markBlocks(range: MarkedRange, origin: ForeignOrigin): Promise<void> {
     this.#deps.writer.assertWritable();
     return this.#mark(range, origin);
   }
 
-  #mark(range: TimeRange, origin: RecordOrigin): Promise<void> {
+  #mark(range: MarkedRange, origin: RecordOrigin): Promise<void> {
     const { log, payload } = this.#deps;
     log.stamps.markBlocks(range, true);
     const encode = (): void => encodeSamples(payload, noSamples);
@@ -213,7 +220,8 @@ export class SyncTarget {
   }
 }
 
-const rangeOf = ({ minTimeMs, maxTimeMs }: BlockHeader): TimeRange => ({
+const rangeOf = ({ minTimeMs, maxTimeMs, checksum }: BlockHeader): MarkedRange => ({
   fromMs: minTimeMs,
   toMs: maxTimeMs,
+  checksum,
 });
