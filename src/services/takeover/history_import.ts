@@ -1,7 +1,7 @@
 /** Imports the missing history of the servers, one after the other and newest first. */
 import { errorText, repeat } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import type { Range, Report, TakeoverState } from './machine/state.ts';
+import type { Range, Report, Skipped, TakeoverState } from './machine/state.ts';
 import { forgottenRetention, lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
@@ -84,6 +84,7 @@ export class HistoryImport {
   ): Promise<void> {
     const { store, clock, log, isShadow } = this.#deps;
     const [{ beganMs, sources }, startMs] = [state, clock.monotonicMs()];
+    let skipped: Skipped | undefined;
     const commit = (minMs: number, oldestMs: number): Promise<void> =>
       store.apply({
         type: 'imported',
@@ -91,8 +92,12 @@ export class HistoryImport {
         url,
         range: { ...range, minMs },
         oldestMs: Math.max(0, oldestMs),
+        skipped,
       });
-    const onProgress = ({ completeFromMs, oldestMs, share, retryReason }: CopyProgress): void => {
+    const onProgress = (progress: CopyProgress): void => {
+      const { completeFromMs, oldestMs, share, retryReason } = progress;
+      if (skipped === undefined && progress.skipped !== undefined) log.warn({ url }, progress.skipped.text);
+      skipped ??= progress.skipped;
       // The next commit includes this one.
       commit(completeFromMs, oldestMs).catch(() => undefined);
       const whole = beganMs - Math.max(oldestMs, range.minMs);

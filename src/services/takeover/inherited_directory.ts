@@ -3,9 +3,9 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import { type Holder, overlapMs, type TakeoverState } from './machine/state.ts';
+import { type Holder, overlapMs, type Skipped, type TakeoverState } from './machine/state.ts';
 import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
-import type { CopyRequest } from './thread/messages.ts';
+import type { CopyProgress, CopyRequest } from './thread/messages.ts';
 
 /** Prometheus accepts a sender's backlog up to about this age. */
 const backlogMs = 3_600_000;
@@ -86,14 +86,21 @@ export class InheritedDirectory {
     log.info({ directory }, "Importing the rest of the history from Prometheus' files");
     try {
       const damage = new Set<string>();
+      const from = { directory, modifiedMs: this.#modifiedMs };
+      let skipped: Skipped | undefined;
+      const onProgress = (progress: CopyProgress): void => {
+        skipped ??= progress.skipped;
+      };
       for (const read of readsOf(state, Math.floor(clock.nowMs())))
-        for (const one of (await this.#thread.run('copy', { from: { directory }, seam, ...read })).damage)
+        for (const one of (await this.#thread.run('copy', { from, seam, ...read }, onProgress)).damage)
           damage.add(one);
+      if (skipped !== undefined) log.warn({ directory }, skipped.text);
       await store.apply({
         type: 'directoryRead',
         beganMs: state.beganMs,
         node: self.node,
         modifiedMs: this.#modifiedMs,
+        skipped,
       });
       this.problem =
         damage.size === 0

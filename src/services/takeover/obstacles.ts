@@ -11,8 +11,13 @@ const rememberedMs = 120_000;
 /** The import leaves the rest of each disk to scrapes and compaction. */
 const diskShareMax = 0.9;
 const dayMs = 86_400_000;
-/** Prometheus deletes whole blocks, so with a retention of 15 days its oldest sample can be almost 17 days old. */
-const lateDeletionMs = 2 * dayMs;
+
+/**
+ * The greatest age of a sample in a Prometheus with this retention. It deletes whole blocks, which cover up to a tenth of the
+ * retention and at most 31 days, and it measures their age from its newest block, which ends some hours ago.
+ */
+export const keptMsMax = (retentionMs: number): number =>
+  retentionMs + Math.min(retentionMs / 10, 31 * dayMs) + dayMs / 2;
 
 function listed(names: Iterable<string>): string {
   const all = [...new Set(names)].sort();
@@ -125,7 +130,7 @@ export function forgottenRetention(
   nowMs: number,
 ): string | undefined {
   const ageMs = nowMs - Math.max(oldestMs, missing.minMs);
-  if (!isDefaultRetention || oldestMs === 0 || ageMs <= retentionMs + lateDeletionMs) return undefined;
+  if (!isDefaultRetention || oldestMs === 0 || ageMs <= keptMsMax(retentionMs)) return undefined;
   return (
     `Prometheus has ${Math.floor(ageMs / dayMs)} days of history, but the cluster keeps only the default of ${retentionMs / dayMs} days. ` +
     'Set --storage.tsdb.retention.time on every node'

@@ -66,13 +66,15 @@ export function takeoverView(state: TakeoverState | undefined, around: Surroundi
     // Requests fail for a moment whenever Prometheus stops.
     error: isFollowing ? (report.error ?? (active && report.obstacles[0]) ?? null) : null,
   };
+  // This is no problem of the status: a shorter retention may be intended, and nothing would resolve its alert.
+  const skipped = state.skipped === undefined ? '' : `. ${state.skipped.text}`;
   if (active === undefined) {
     const phase = waitsFor.length > 0 || hasHistory(state) ? 'waiting' : 'importing';
-    return { ...view, phase, summary: waitingSummary(state, view, around.nowMs) };
+    return { ...view, phase, summary: waitingSummary(state, view, around.nowMs) + skipped };
   }
   const lacks = around.lacksHistory && !hasHistory(state);
   const phase = lacks ? 'incomplete' : isFollowing ? 'following' : 'done';
-  return { ...view, phase, summary: activeSummary(view, phase, around.isShadow) };
+  return { ...view, phase, summary: activeSummary(view, phase, around.isShadow) + skipped };
 }
 
 type Facts = Omit<TakeoverView, 'phase' | 'summary'>;

@@ -4,6 +4,7 @@ import { nextTurn, untilAborted } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { type ClusterApi, TransferClient, type WriteCounts } from '../../../storage/transfer/index.ts';
 import type { ProgressSink } from '../progress.ts';
+import { type Expired, expiredOf } from './expired.ts';
 import { Findings } from './findings.ts';
 import { openPrometheus } from './prometheus_source.ts';
 import { warningsOf } from './report.ts';
@@ -25,6 +26,8 @@ export interface HistoryProgress {
   readonly share: number;
   /** Those that have been read and have passed the filter. */
   readonly samples: number;
+  /** The history that is skipped. It lies before `oldestMs`. */
+  readonly expired: Expired | undefined;
 }
 
 export interface HistoryOptions {
@@ -78,7 +81,7 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
         )
       : openPrometheus(origin.directory, scope, silent, spillBytesDefault, temporaryDirectory);
   try {
-    const counts = await copyParts(source, client, findings, options);
+    const counts = await copyParts(source, client, scope, options);
     const damage = [...findings.damage].map(([where, reason]) => `${where}: ${reason}`);
     return { counts, warnings: warningsOf(source, scope, client.info), damage };
   } finally {
@@ -89,14 +92,15 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
 async function copyParts(
   { parts }: Source,
   client: TransferClient,
-  findings: Findings,
+  scope: Scope,
   { api, range, filter = (series) => series, signal, onProgress }: HistoryOptions,
 ): Promise<WriteCounts> {
+  const [{ findings }, expired] = [scope, expiredOf(scope)];
   const writer = client.writer();
   const weightOf = (part: Part): number => part.samples || 1;
   const total = parts.reduce((sum, part) => sum + weightOf(part), 0);
   const oldestMs = parts.length === 0 ? range.maxMs : findings.minMs;
-  const state = { completeFromMs: range.maxMs + 1, oldestMs, share: 0, samples: 0 };
+  const state = { completeFromMs: range.maxMs + 1, oldestMs, share: 0, samples: 0, expired };
   let [done, read, sinceTurn] = [0, 0, 0];
   async function* paced(part: Part, group: number): AsyncGenerator<SeriesColumns> {
     for (const series of part.read(group)) {

@@ -12,7 +12,7 @@ export class Findings {
   /** The time range of the samples to import. */
   minMs: number = Infinity;
   maxMs: number = -Infinity;
-  /** Samples older than the retention; an estimate for blocks. */
+  /** Samples older than the retention; an estimate for blocks. Those of a server are not counted. */
   expired = 0;
   oldestExpiredMs: number = Infinity;
   /** Samples ahead of the cluster's clock; an estimate for blocks. */

@@ -1,10 +1,10 @@
 /** What an import tells the user before it starts and when it has ended. */
-import { formatDuration } from '../../../lib/model/index.ts';
 import type { TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import { counted, grouped, roughDuration, shownTime } from '../progress.ts';
+import { expiredOf, expiredText } from './expired.ts';
 import type { Findings } from './findings.ts';
 import type { Scope } from './scope.ts';
-import { dayMs, type Source } from './source.ts';
+import type { Source } from './source.ts';
 
 function estimatedSamples({ parts }: Source): number {
   return parts.reduce((sum, part) => sum + part.samples, 0);
@@ -28,22 +28,14 @@ export function planLines(source: Source, scope: Scope, info: TransferClient['in
   ];
 }
 
-export function warningsOf(
-  source: Source,
-  { findings, stored }: Scope,
-  info: TransferClient['info'],
-): string[] {
+export function warningsOf(source: Source, scope: Scope, info: TransferClient['info']): string[] {
+  const { findings, stored } = scope;
   const warnings = [...findings.warnings];
-  if (findings.expired > 0) {
-    const samples = `about ${counted(Math.ceil(findings.expired), 'sample')}`;
-    const days = Math.ceil((info.nowMs - findings.oldestExpiredMs) / dayMs) + 1;
-    warnings.push(
-      info.retentionMs === 0
-        ? `Skipping ${samples} from before 1970.`
-        : `Skipping ${samples} from ${shownTime(findings.oldestExpiredMs)} to ${shownTime(stored.minMs)}: they are older than the ` +
-            `cluster's retention of ${formatDuration(info.retentionMs)}. To keep them, set --storage.tsdb.retention.time=${days}d or more on every node and import again.`,
-    );
-  }
+  const expired = expiredOf(scope);
+  const samples =
+    findings.expired > 0 ? `about ${counted(Math.ceil(findings.expired), 'sample')}` : 'the samples';
+  if (expired !== undefined) warnings.push(`Skipping ${samples} ${expiredText(expired, 'import again')}.`);
+  else if (findings.expired > 0) warnings.push(`Skipping ${samples} from before 1970.`);
   if (info.retentionBytes > 0 && source.bytes > info.retentionBytes) {
     const megabytes = (bytes: number): string => `${grouped(bytes / 2 ** 20)} MiB`;
     warnings.push(

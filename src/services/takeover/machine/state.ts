@@ -52,6 +52,13 @@ export interface Report {
   readonly secondsLeft?: number | undefined;
 }
 
+/** History that was not imported, because it is older than the cluster's retention. */
+export interface Skipped {
+  readonly oldestMs: number;
+  /** For the status. */
+  readonly text: string;
+}
+
 export interface TakeoverState {
   /** When this attempt began. Going back to Prometheus and forward again begins another. */
   readonly beganMs: number;
@@ -71,19 +78,33 @@ export interface TakeoverState {
   /** A server is Prometheus 2, which stores `le="1"` where the cluster stores `le="1.0"`. */
   readonly isVersion2?: boolean | undefined;
   readonly report: Report;
+  /** Of the source with the oldest samples. No later attempt imports them, so it outlasts this one. */
+  readonly skipped?: Skipped | undefined;
   /** The missing history as it was last written to the list of gaps, so that a gap that an operator has accepted stays away. */
   readonly recordedGaps?: string | undefined;
 }
 
 /** These name their attempt by `beganMs`, and have no effect on another. */
 export type ImportEvent =
-  | { readonly type: 'imported'; readonly url: string; readonly range: Range; readonly oldestMs: number }
+  /** A resumed import does not look before `oldestMs`, so `skipped` must be committed with it. */
+  | {
+      readonly type: 'imported';
+      readonly url: string;
+      readonly range: Range;
+      readonly oldestMs: number;
+      readonly skipped?: Skipped | undefined;
+    }
   | { readonly type: 'followed'; readonly url: string; readonly range: Range }
   | { readonly type: 'surveyed'; readonly scrapedJobs: readonly string[]; readonly isVersion2?: boolean }
   | { readonly type: 'reported'; readonly report: Report }
   | { readonly type: 'gapsRecorded'; readonly gaps: string }
   | { readonly type: 'caughtUp'; readonly nowMs: number }
-  | { readonly type: 'directoryRead'; readonly node: string; readonly modifiedMs: number };
+  | {
+      readonly type: 'directoryRead';
+      readonly node: string;
+      readonly modifiedMs: number;
+      readonly skipped?: Skipped | undefined;
+    };
 
 export type TakeoverEvent =
   /** The node becomes the importer in place of `from`, and its flags name the sources. */
@@ -173,7 +194,9 @@ function changed(state: TakeoverState, event: Exclude<TakeoverEvent, { type: 'cl
 function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
   switch (event.type) {
     case 'imported':
-      return withSource(state, event.url, (source) => imported(source, event.range, event.oldestMs));
+      return withSource(withSkipped(state, event.skipped), event.url, (source) =>
+        imported(source, event.range, event.oldestMs),
+      );
     case 'followed': {
       const { minMs, maxMs } = event.range;
       return withSource(state, event.url, (source) =>
@@ -195,7 +218,7 @@ function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
       // Nothing tells whose directory it was, so the history of several servers needs as many directories.
       const isWhole = Object.keys(directories).length >= state.sources.length;
       const sources = state.sources.map((source) => (isWhole ? { ...source, missing: undefined } : source));
-      return { ...state, directories, sources, reader: undefined };
+      return { ...withSkipped(state, event.skipped), directories, sources, reader: undefined };
     }
   }
 }
@@ -208,6 +231,11 @@ const withSource = (
   ...state,
   sources: state.sources.map((source) => (source.url === url ? change(source) : source)),
 });
+
+const withSkipped = (state: TakeoverState, skipped: Skipped | undefined): TakeoverState =>
+  skipped !== undefined && skipped.oldestMs < (state.skipped?.oldestMs ?? Number.POSITIVE_INFINITY)
+    ? { ...state, skipped }
+    : state;
 
 const activated = (state: TakeoverState, cause: Cause, sinceMs: number): TakeoverState =>
   state.active === undefined ? { ...state, active: { sinceMs, cause } } : state;

@@ -2,7 +2,7 @@
 import type { RuleGroupConfig } from '../../../alerts/rules/index.ts';
 import type { ServerSettings } from '../../../bulk/migrate/index.ts';
 import type { EntryUpdate, KeyedEntry } from '../../../cluster/index.ts';
-import type { Range } from '../machine/state.ts';
+import type { Range, Skipped } from '../machine/state.ts';
 import type { SeamSettings } from './seam_filter.ts';
 import type { SourceSize, Survey } from './server_state.ts';
 
@@ -15,7 +15,7 @@ export interface ThreadSettings {
 }
 
 export interface CopyRequest {
-  readonly from: { readonly url: string } | { readonly directory: string };
+  readonly from: { readonly url: string } | { readonly directory: string; readonly modifiedMs: number };
   readonly range: Range;
   /** Default: all series. */
   readonly selectors?: readonly string[] | undefined;
@@ -27,6 +27,7 @@ export interface CopyProgress {
   readonly completeFromMs: number;
   readonly oldestMs: number;
   readonly share: number;
+  readonly skipped?: Skipped | undefined;
   /** Why the cluster does not take or give samples at present, such as a shard without an owner. */
   readonly retryReason?: string;
 }

@@ -8,6 +8,7 @@ import { ClusterApi, type NodeConnection, TransferClient } from '../../../storag
 import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
 import { SeamFilter } from './seam_filter.ts';
 import { alertingRulesOf, sizeOf, surveyOf } from './server_state.ts';
+import { skippedHistory } from './skipped_history.ts';
 
 const apiDeadlineMs = 30_000;
 /** Covers a quick restart of Prometheus, so that the period that is being read is not read again. */
@@ -47,6 +48,7 @@ const tasks: Tasks = {
       onRetry: (retryReason) => onProgress({ ...last, retryReason }),
     });
     const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs());
+    const ranMs = 'url' in from ? clock.nowMs() : from.modifiedMs;
     const { damage } = await copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
       api,
       range,
@@ -54,9 +56,9 @@ const tasks: Tasks = {
       filter: (series, period) => filter.filter(series, period),
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
-      onProgress: (progress) => {
-        last = progress;
-        onProgress(progress);
+      onProgress: ({ expired, ...progress }) => {
+        last = { ...progress, skipped: skippedHistory(expired, ranMs) };
+        onProgress(last);
       },
     });
     return {

@@ -41,6 +41,11 @@ interface Setup extends StandInOptions {
   readonly scope?: ReturnType<typeof testScope>;
 }
 
+function warningsIn(scope: ReturnType<typeof testScope>): string {
+  const source = { description: '', bytes: 0, parts: [], close() {} };
+  return warningsOf(source, scope, { ...scope.cluster, clusterId: '', shards: 3, bytesShare: 1 }).join();
+}
+
 /** Does not sort or deduplicate, except that it takes the periods oldest first. */
 async function read(context: TestContext, protocol: ProtocolName, setup: Setup = {}): Promise<RawSamples> {
   const { retryForMs, scope = testScope({}, { nowMs }) } = setup;
@@ -104,7 +109,10 @@ test('only the selected series and times are read, and older ones are named', as
     (series, timeMs) => !/^b|ü4/.test(series) && timeMs >= nowMs - dayMs && timeMs <= range.maxMs,
   );
   assertSameSamples(await read(context, 'query', { scope }), wanted);
-  assert.match([...scope.findings.warnings].join(), /older than the cluster's retention of 1d/);
+  assert.match(
+    warningsIn(scope),
+    /Skipping the samples from .* older than the cluster's retention of 1d.*retention.time=4d/,
+  );
 });
 
 test('a request is repeated after 429, 5xx, a lost connection and an error in mid-stream', async (context) => {
@@ -238,9 +246,7 @@ test('the advice to normalize le excepts series that a sender keeps writing', as
   const labels = Labels.fromRecord({ __name__: 'a_bucket', job: 'j', le: '1' });
   const scope = testScope({}, { nowMs });
   await read(context, 'victoriametrics', { series: [{ ...seriesAged('a', 1, 0), labels }], scope });
-  const source = { description: '', bytes: 0, parts: [], close() {} };
-  const info = { ...scope.cluster, clusterId: '', shards: 3, bytesShare: 1 };
-  assert.match(warningsOf(source, scope, info).join(), /--normalize-le-quantile\. Do not .* vmagent/);
+  assert.match(warningsIn(scope), /--normalize-le-quantile\. Do not .* vmagent/);
 });
 
 test('a refusal stops the import at once', async (context) => {

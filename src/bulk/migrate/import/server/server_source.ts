@@ -1,8 +1,8 @@
 /** A running server as the source of an import. */
 import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
-import { formatDuration, metricNameLabel } from '../../../../lib/model/index.ts';
+import { metricNameLabel } from '../../../../lib/model/index.ts';
 import { spanAt } from '../../../../storage/transfer/index.ts';
-import { type ProgressSink, shownTime } from '../../progress.ts';
+import type { ProgressSink } from '../../progress.ts';
 import { periodsOf } from '../periods.ts';
 import type { Scope } from '../scope.ts';
 import { dayMs, groupCount, type Part, type Source } from '../source.ts';
@@ -44,7 +44,7 @@ export async function openServer(
   const { stored, selected, cluster } = scope;
   const maxMs = Math.floor(selected.maxMs === Infinity ? cluster.nowMs : stored.maxMs);
   const range = await historyWithin(server, { minMs: Math.ceil(stored.minMs), maxMs }, signal);
-  await warnOfExpired(server, scope, signal);
+  await findExpired(server, scope, signal);
   if (range === undefined) return { description: server.url, bytes: 0, parts: [], close() {} };
   const protocol = await protocolOf(server, options, range, scope);
   const periods = new DownloadedPeriods(
@@ -114,17 +114,11 @@ async function warnOfVmranges(
   }
 }
 
-async function warnOfExpired(server: SourceServer, scope: Scope, signal: AbortSignal): Promise<void> {
-  const { selected, stored, cluster, findings } = scope;
+async function findExpired(server: SourceServer, scope: Scope, signal: AbortSignal): Promise<void> {
+  const { selected, stored, findings } = scope;
   const maxMs = Math.floor(Math.min(stored.minMs - 1, selected.maxMs));
   const minMs = Math.max(0, Math.ceil(selected.minMs), maxMs - expiredSearchMs);
-  const oldestMs = await oldestWithin(server, { minMs, maxMs }, signal);
-  if (oldestMs === undefined) return;
-  const days = Math.ceil((cluster.nowMs - oldestMs) / dayMs) + 1;
-  findings.warnings.add(
-    `Skipping the samples from about ${shownTime(oldestMs)} to ${shownTime(maxMs)}: they are older than the cluster's retention of ` +
-      `${formatDuration(cluster.retentionMs)}. To keep them, set --storage.tsdb.retention.time=${days}d or more on every node and import again.`,
-  );
+  findings.oldestExpiredMs = (await oldestWithin(server, { minMs, maxMs }, signal)) ?? Infinity;
 }
 
 /**
