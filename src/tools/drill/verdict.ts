@@ -55,7 +55,7 @@ export interface Verdict {
   readonly undecided: readonly string[];
 }
 
-export function verdictOf(findings: Findings, limits: Limits): Verdict {
+export function verdictOf(findings: Findings, limits: Limits, hasAllFaults = true): Verdict {
   const { acknowledged, audit, queries, alertFlaps, writeOutageMs, scrapeGap } = findings;
   const isFailed: Record<Check, boolean> = {
     lost: audit.lost > 0,
@@ -66,6 +66,7 @@ export function verdictOf(findings: Findings, limits: Limits): Verdict {
   };
   const failed = (Object.keys(isFailed) as Check[]).filter((check) => isFailed[check]);
   const undecided = [
+    ...(hasAllFaults ? [] : ['not all faults were injected']),
     ...(acknowledged === 0 ? ['no write was acknowledged'] : []),
     ...(audit.isComplete ? [] : ['no node responded to the final queries']),
     ...(limits.scrapeGapMs !== undefined && scrapeGap === null ? ['no scrape gap was measured'] : []),

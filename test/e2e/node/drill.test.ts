@@ -10,6 +10,7 @@ import { promisify } from 'node:util';
 import { freePortRange } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { currentProgram } from '../../harness/node.ts';
+import { testDirectory } from '../../harness/nodes.ts';
 import { ProcessCluster, type ProcessNode } from './process_cluster.ts';
 
 /** Every alert pages at once. */
@@ -103,4 +104,21 @@ test('local --drill injects its faults and measures scrapes', async () => {
   ]);
   assert.match(stdout, /> Restarting the leader.*> All nodes are in sync.*\nPASSED\.\n$/s);
   assert.match(stdout, /Longest scrape gap +[\d.]+ s at an interval of 1\.0 s/);
+});
+
+test('local --drill is inconclusive if it is interrupted before its last fault has ended', async (context) => {
+  const words = ['local', '--nodes=1', `--base-port=${await freePortRange()}`, '--drill=restart,restart'];
+  const data = `--data=${testDirectory(context)}/drill`;
+  const child = spawn(process.execPath, [currentProgram, ...words, data, '--', '--workers=1']);
+  context.after(() => child.kill());
+  let out = '';
+  child.stdout.on('data', (chunk) => {
+    out += chunk;
+    if (out.includes('> All nodes are in sync') && !child.killed) child.kill('SIGINT');
+  });
+  const [error, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
+  assert.equal(code, 1, out);
+  assert.match(error, /not all faults were injected: interrupted/);
+  assert.match(out, /\nINCONCLUSIVE: not all faults were injected\.\n/);
+  assert.doesNotMatch(out, /PASSED/);
 });

@@ -15,6 +15,8 @@ export interface DrillArguments extends Omit<DrillOptions, 'id' | 'connect' | 'c
   readonly httpConfigFile: string | undefined;
   readonly limits: Limits;
   readonly json: boolean;
+  /** For a caller that injects the faults itself. It is called when the drill has ended. */
+  readonly hasAllFaults?: () => boolean;
 }
 
 export const drillSettleMsDefault = 60_000;
@@ -24,7 +26,7 @@ const sameSignalMs = 300;
 
 /** Resolves with the exit code. */
 export async function drillAndReport(given: DrillArguments, output: CliOutput): Promise<number> {
-  const { httpConfigFile, limits, json, ...options } = given;
+  const { httpConfigFile, limits, json, hasAllFaults, ...options } = given;
   try {
     const findings = await runDrill({
       ...options,
@@ -33,7 +35,7 @@ export async function drillAndReport(given: DrillArguments, output: CliOutput): 
       clock: systemClock,
       print: (line) => (json ? output.error : output.out)(`${line}\n`),
     });
-    const verdict = verdictOf(findings, limits);
+    const verdict = verdictOf(findings, limits, hasAllFaults?.());
     const data = { ...verdict, ...findings };
     output.out(json ? `${JSON.stringify(data, null, 2)}\n` : `\n${reportText(findings, limits, verdict)}\n`);
     return exitCodes[verdict.outcome];

@@ -93,12 +93,12 @@ async function drill(
       settleMs: drillSettleMsDefault / 4,
       limits: {},
       json: false,
+      hasAllFaults: () => failure === undefined,
       during,
       hurry,
     },
     output,
   );
-  if (failure === undefined) return exitCode;
-  output.error(`torchring: not all faults were injected: ${failure}\n`);
-  return exitCode === 0 ? 1 : exitCode;
+  if (failure !== undefined) output.error(`torchring: not all faults were injected: ${failure}\n`);
+  return exitCode;
 }
