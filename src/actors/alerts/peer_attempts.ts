@@ -22,7 +22,7 @@ interface Result {
   readonly failure?: Pick<NotifyError, 'reason' | 'retry' | 'message' | 'retryAfterMs' | 'isUnanswered'>;
 }
 
-/** The leader cancels the call at the notification's own deadline. */
+/** The leader cancels the call when the notification ends. */
 const attemptCall: ControlCall<Attempt, Result> = controlCall('attemptNotification', {
   deadlineMs: 15 * 60_000,
   isCommand: true,

@@ -201,6 +201,17 @@ export const testedMutations: readonly Mutation[] = [
     'false',
   ]),
   ...noticedBy(
+    'regression',
+    'src/alerts/alertmanager/notifiers/deadline.test.ts',
+    ['the deadline cancels a late retry', 'alerts/alertmanager/notifiers/deadline', 'leftMs > 0', 'false'],
+    [
+      'the deadline abandons an open attempt',
+      'alerts/alertmanager/notifiers/notifiers',
+      'await attempts.finish()',
+      'false',
+    ],
+  ),
+  ...noticedBy(
     'safeguard',
     'src/actors/alerts/peer_attempts.test.ts',
     ['a paused peer sends', 'actors/alerts/peer_attempts', 'startWithinMs) return', 'Infinity) return'],

@@ -17,7 +17,7 @@ type Result = boolean | NotifyError;
 interface Deps {
   readonly senders: Senders;
   readonly clock: Clock;
-  /** Ends the attempts. */
+  /** No further attempt starts. */
   readonly signal: AbortSignal;
   /** No further attempt starts beside an open one. */
   readonly stop?: AbortSignal | undefined;
@@ -48,12 +48,19 @@ export class Attempts {
   /** Resolves when the notification is delivered. Rejects with the NotifyError that ends it or calls for a pause. */
   async next(): Promise<void> {
     while (!this.delivered.aborted) {
+      this.#deps.signal.throwIfAborted();
       const node = this.#choose();
       if (node !== undefined) this.#open.set(node, this.#run(node));
       else if (this.#open.size === 0) throw this.#refusal;
       const result = await this.#nextResult(node);
       if (result instanceof NotifyError && (result.retry || this.#deps.signal.aborted)) throw result;
     }
+  }
+
+  /** Waits for the open attempts. Resolves with whether the notification is delivered. */
+  async finish(): Promise<boolean> {
+    while (this.#open.size > 0 && !this.delivered.aborted) await Promise.race(this.#open.values());
+    return this.delivered.aborted;
   }
 
   #choose(): string | undefined {

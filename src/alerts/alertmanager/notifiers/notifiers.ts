@@ -177,7 +177,7 @@ export class Notifiers {
       this.#countOutcome(target, undefined);
       return undefined;
     }
-    const late = deadline.signal.aborted && failure.reason === 'other';
+    const late = deadline.retries.aborted && failure.reason === 'other';
     const reason = signal.aborted ? 'contextCanceled' : late ? 'contextDeadlineExceeded' : failure.reason;
     if (reason !== 'contextCanceled') this.#countOutcome(target, reason);
     return { reason, message: `${integration}: ${failure.message}` };
@@ -192,7 +192,8 @@ export class Notifiers {
     this.#activeCount++;
     try {
       const cancelled = AbortSignal.any([signal, ended.signal]);
-      const limited = AbortSignal.any([cancelled, deadline.signal]);
+      const limited = AbortSignal.any([cancelled, deadline.requests]);
+      const expired = AbortSignal.any([cancelled, deadline.retries]);
       const stop = AbortSignal.any([this.#closed.signal, retries?.stop ?? signal]);
       const send = await this.#sender(target, request, { signal: limited, cancelled }, receiverData);
       const attemptOn = async (node: string): Promise<boolean> =>
@@ -211,11 +212,12 @@ export class Notifiers {
       const terms = {
         senders: target.senders,
         clock,
-        signal: limited,
+        signal: expired,
         stop: retries?.stop,
         onOverdue: failed,
       };
-      failure = await this.#retry(target, delivery, new Attempts(attemptOn, terms), limited, stop, failed);
+      const attempts = new Attempts((node) => deadline.allow(attemptOn(node)), terms);
+      failure = await this.#retry(target, delivery, attempts, expired, stop, failed);
     } finally {
       ended.abort();
       this.#activeCount--;
@@ -286,11 +288,12 @@ export class Notifiers {
         await attempts.next();
         return undefined;
       } catch (error) {
-        // The deadline cut this attempt short, so the previous response is the more useful error.
+        // The deadline may have cut this attempt short, so the previous response is the more useful error.
         const problem = toNotifyError(error);
         last = signal.aborted ? (delivery.lastError ?? problem) : problem;
         delivery.lastError = last;
-        if (!last.retry || signal.aborted) return { reason: last.reason, message: last.message };
+        if (!last.retry || signal.aborted)
+          return (await attempts.finish()) ? undefined : { reason: last.reason, message: last.message };
         failed(last);
       }
       const waitMs = Math.max(backoffMs(backoff, failures, random), last.retryAfterMs ?? 0);

@@ -7,7 +7,7 @@ import { createAlertmanagerMetrics } from '../metrics.ts';
 import { overdueMs } from '../notifiers/attempts.ts';
 import { Notifiers } from '../notifiers/notifiers.ts';
 
-const deadlineMs = 120_000;
+export const deadlineMs = 120_000;
 
 /** Time passes only in pauses, which end at once. */
 function pausingClock(): Clock {
@@ -70,13 +70,13 @@ export function testReceiver(
   integrations: string,
   global = '{}',
   peer?: TestReceiver,
+  clock: Clock = pausingClock(),
 ): TestReceiver {
   const config = parseAlertmanagerConfig(
     `global: ${global}\nroute: {receiver: team}\nreceivers: [{name: team, ${integrations}}]`,
     { file: 'test.yml' },
   );
   const registry = new Registry();
-  const clock = pausingClock();
   const notifiers = new Notifiers(config, {
     peers: peer && { list: () => ['peer'], attempt: (_, ...attempt) => peer.notifiers.attempt(...attempt) },
     clock,
