@@ -162,6 +162,33 @@ test('the time of a full disk does not count towards `for`, however long it last
   assert.equal(await scene.states(group, 3, down), 'pff');
 });
 
+test('`keep_firing_for` starts again after a hold, during which the condition may have been true', async () => {
+  for (const cause of ['shard', 'disk', 'partial_data'] as const)
+    for (const held of [1, 3]) {
+      const scene = new Scene();
+      const part = cause === 'partial_data' ? ({ partialData: 'hold' } as const) : {};
+      const group = scene.groupOf(part, { keepFiringForMs: 3 * minute });
+      await scene.states(group, 1, down);
+      assert.equal(await scene.states(group, 2, []), 'ff');
+      scene.isDiskFull = cause === 'disk';
+      assert.equal(await scene.states(group, held, incomplete), 'f'.repeat(held));
+      scene.isDiskFull = false;
+      assert.equal(await scene.states(group, 4, []), 'fffi', `${cause}, ${held} evaluations`);
+    }
+});
+
+test('repeated holds extend `keep_firing_for` by five minutes at most, unless they have no limit', async () => {
+  const resultAt = (seconds: number) => (seconds === 0 ? down : seconds % 120 === 0 ? incomplete : []);
+  for (const [part, ends] of [
+    [{}, ['inactive at 540']],
+    [{ partialData: 'hold' }, []],
+  ] as const) {
+    const scene = new Scene();
+    const group = scene.groupOf(part, { keepFiringForMs: 3 * minute });
+    assert.deepEqual(await scene.changes(group, 1_200, resultAt), ['firing at 0', ...ends]);
+  }
+});
+
 test('any pattern of incomplete results delays firing and resolving by five minutes at most', async () => {
   const cases = fc.record({
     interval: fc.constantFrom(15, 40, 60, 120, 240, 300, 600),

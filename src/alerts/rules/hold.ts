@@ -139,8 +139,8 @@ export class Hold {
     if (keptSinceMs >= slotMs) return;
     for (const alert of alerts) {
       if (alert.state === 'pending') discount(alert, slotMs - keptSinceMs, { slotMs, forMs, intervalMs });
-      else if (alert.state === 'firing' && intervalMs !== undefined && !found.has(alert.labels.key()))
-        alert.heldSinceMs ??= (alert.keepFiringSinceMs ?? keptSinceMs) + keepFiringForMs;
+      else if (alert.state === 'firing' && !found.has(alert.labels.key()))
+        restartKeeping(alert, keptSinceMs, { slotMs, keepFiringForMs, intervalMs });
     }
     // A new alert's condition may have been true since the hold began, so it could have fired one `for` after that. The
     // rule uses this value only for alerts that are new, and ignores it for those that it already has.
@@ -168,6 +168,12 @@ export class Hold {
 }
 
 /**
+ * The five minutes, rounded down to whole intervals, because an alert changes its state only at an evaluation. With an
+ * interval of 4 minutes, a delay of 5 minutes would otherwise become 8.
+ */
+const longestDelayMs = (intervalMs: number): number => Math.floor(holdMaxMs / intervalMs) * intervalMs;
+
+/**
  * Moves a pending alert's start forward, so that the time of a hold does not count towards its `for`. Nobody saw
  * whether the condition was true during the hold. Otherwise a condition that was briefly true before the hold and again
  * after it would fire the alert. `intervalMs` is undefined for a hold without a time limit.
@@ -183,8 +189,29 @@ function discount(
     return;
   }
   alert.heldSinceMs ??= alert.activeAtMs + forMs;
-  // Round the longest delay down to whole intervals, because an alert fires only at an evaluation. With an interval of
-  // 4 minutes, a delay of 5 minutes would otherwise become 8.
-  const latestMs = alert.heldSinceMs - forMs + Math.floor(holdMaxMs / intervalMs) * intervalMs;
+  const latestMs = alert.heldSinceMs - forMs + longestDelayMs(intervalMs);
   alert.activeAtMs = Math.min(slotMs, alert.activeAtMs + keptMs, Math.max(alert.activeAtMs, latestMs));
+}
+
+/**
+ * Starts a firing alert's `keep_firing_for` again, as far as its five minutes allow. The condition may have been true at
+ * the last held evaluation, so it is not enough to leave out the time of the hold. `intervalMs` is undefined for a hold
+ * without a time limit.
+ */
+function restartKeeping(
+  alert: Alert,
+  keptSinceMs: number,
+  {
+    slotMs,
+    keepFiringForMs,
+    intervalMs,
+  }: { slotMs: number; keepFiringForMs: number; intervalMs: number | undefined },
+): void {
+  const { keepFiringSinceMs } = alert;
+  let latestMs = slotMs;
+  if (intervalMs !== undefined) {
+    alert.heldSinceMs ??= (keepFiringSinceMs ?? keptSinceMs) + keepFiringForMs;
+    latestMs = Math.min(slotMs, alert.heldSinceMs - keepFiringForMs + longestDelayMs(intervalMs));
+  }
+  if (keepFiringSinceMs !== undefined) alert.keepFiringSinceMs = Math.max(keepFiringSinceMs, latestMs);
 }

@@ -609,4 +609,10 @@ export const testedMutations: readonly Mutation[] = [
       '',
     ],
   ),
+  ...noticedBy('regression', 'src/alerts/rules/hold.test.ts', [
+    'a hold uses up keep_firing_for',
+    'alerts/rules/hold',
+    'Math.max(keepFiringSinceMs, latestMs)',
+    'keepFiringSinceMs',
+  ]),
 ];
