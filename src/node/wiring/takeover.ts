@@ -119,6 +119,7 @@ export function wireTakeover(
     ...deps,
     urls: [...new Set(flags.takeOverUrls)],
     probe: servers.probe,
+    pagingSinceMs: servers.pagingSinceMs,
     hasStores,
     inherited:
       modifiedMs === undefined ? undefined : new InheritedDirectory(flags.storagePath, modifiedMs, deps),

@@ -31,6 +31,8 @@ export interface TakeoverDeps extends ImportDeps {
   readonly urls: readonly string[];
   /** Resolves with the program that responds at the URL. */
   readonly probe: (url: string, signal: AbortSignal) => Promise<'prometheus' | 'torchring'>;
+  /** Resolves with the start of the Prometheus at the URL, or undefined if it has no Alertmanager. */
+  readonly pagingSinceMs: (url: string, signal: AbortSignal) => Promise<number | undefined>;
   /** The node has the stores of an earlier run. */
   readonly hasStores: boolean;
   readonly inherited: InheritedDirectory | undefined;
@@ -116,16 +118,20 @@ export class Takeover {
 
   async #probe(url: string, signal: AbortSignal): Promise<void> {
     const { heardMs } = this.#observations.get(url) as Observation;
-    const observation = await this.#deps.probe(url, signal).then(
-      (last): Observation => ({
-        url,
-        last,
-        heardMs: last === 'prometheus' ? Math.floor(this.#deps.clock.nowMs()) : heardMs,
-      }),
-      (error): Observation => ({ url, last: 'failed', error: errorText(error), heardMs }),
-    );
+    const { probe, pagingSinceMs, clock } = this.#deps;
+    const observation = await probe(url, signal)
+      .then(async (last): Promise<Observation> => {
+        if (last !== 'prometheus') return { url, last, heardMs };
+        const sinceMs = this.#isNew ? await pagingSinceMs(url, signal) : undefined;
+        return { url, last, heardMs: Math.floor(clock.nowMs()), pagingSinceMs: sinceMs };
+      })
+      .catch((error): Observation => ({ url, last: 'failed', error: errorText(error), heardMs }));
     this.#observations.set(url, observation);
     if (!signal.aborted) this.#decide();
+  }
+
+  get #isNew(): boolean {
+    return this.#deps.clock.monotonicMs() - this.#joinedMs < newMs;
   }
 
   #nodeView(): NodeView {
@@ -139,7 +145,7 @@ export class Takeover {
     return {
       observations: [...this.#observations.values()],
       nowMs: Math.floor(clock.nowMs()),
-      upSinceMs: clock.monotonicMs() - this.#joinedMs < newMs ? Math.min(...starts) : undefined,
+      upSinceMs: this.#isNew ? Math.min(...starts) : undefined,
       hasQuorum,
     };
   }

@@ -9,6 +9,8 @@ export interface Observation {
   readonly error?: string;
   /** The last response from Prometheus, or else when the node began to ask. */
   readonly heardMs: number;
+  /** When Prometheus started, if it has an Alertmanager. Only a new node asks for that. */
+  readonly pagingSinceMs?: number | undefined;
 }
 
 export interface NodeView {
@@ -20,8 +22,8 @@ export interface NodeView {
 }
 
 export function eventsOf({ observations, nowMs, upSinceMs }: NodeView): TakeoverEvent[] {
-  return observations.flatMap(({ url, last, heardMs }): TakeoverEvent[] => {
-    if (last === 'prometheus') return [{ type: 'seen', url, nowMs: heardMs, upSinceMs }];
+  return observations.flatMap(({ url, last, heardMs, pagingSinceMs }): TakeoverEvent[] => {
+    if (last === 'prometheus') return [{ type: 'seen', url, nowMs: heardMs, upSinceMs, pagingSinceMs }];
     const replaced: TakeoverEvent[] = last === 'torchring' ? [{ type: 'replaced', url }] : [];
     return nowMs - heardMs >= silenceMaxMs ? [...replaced, { type: 'silent', url, nowMs }] : replaced;
   });

@@ -173,9 +173,10 @@ test('a server that has never responded blocks the takeover, unless it is Torchr
   assert.equal(after(begun(url, 'http://shard-1'), whole, caughtUp).active, undefined);
 });
 
-test('rules stop again only if Prometheus has run while no node has', () => {
+test('rules stop again only if Prometheus has paged while no node has run', () => {
   const nowMs = startMs + 10 * hour;
-  const again = after(done, { type: 'seen', url, nowMs, upSinceMs: nowMs - second });
+  const seen = { type: 'seen', url, nowMs, upSinceMs: nowMs - 20 * second, pagingSinceMs: startMs } as const;
+  const again = after(done, seen);
   assert.deepEqual(
     [again.active, again.sources[0]?.missing],
     [undefined, { minMs: startMs - 300_000, maxMs: nowMs }],
@@ -186,13 +187,18 @@ test('rules stop again only if Prometheus has run while no node has', () => {
     'an import of the first attempt counts',
   );
 
-  for (const upSinceMs of [undefined, startMs - second]) {
-    const beside = after(done, { type: 'seen', url, nowMs, upSinceMs });
-    assert.deepEqual([beside.active, beside.sources[0]?.missing?.maxMs], [done.active, nowMs]);
+  const others = {
+    'no node is new': { upSinceMs: undefined },
+    'a node has run all the time': { upSinceMs: startMs - second },
+    'Prometheus has no Alertmanager': { pagingSinceMs: undefined },
+    'Prometheus started after a restart of the nodes': { pagingSinceMs: nowMs - 10 * second },
+  };
+  for (const [name, difference] of Object.entries(others)) {
+    const beside = after(done, { ...seen, ...difference });
+    assert.deepEqual([beside.active, beside.sources[0]?.missing?.maxMs], [done.active, nowMs], name);
   }
   const restarted = after(done, {
-    type: 'seen',
-    url,
+    ...seen,
     nowMs: startMs + 30 * second,
     upSinceMs: startMs + 20 * second,
   });
@@ -202,7 +208,7 @@ test('rules stop again only if Prometheus has run while no node has', () => {
 test('a restarted node stops its rules before the new attempt is committed', () => {
   const nowMs = startMs + hour;
   const view = (last: Observation['last'] & string): NodeView => ({
-    observations: [{ url, last, heardMs: nowMs }],
+    observations: [{ url, last, heardMs: nowMs, pagingSinceMs: startMs }],
     nowMs,
     upSinceMs: nowMs,
     hasQuorum: false,

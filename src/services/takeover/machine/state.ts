@@ -118,12 +118,16 @@ export type TakeoverEvent =
     }
   | { readonly type: 'resigned'; readonly from: Holder }
   | { readonly type: 'readerChanged'; readonly holder: Holder | undefined; readonly from: Holder | undefined }
-  /** `upSinceMs` is the start of the oldest running node. Only a node that has just started gives it. */
+  /**
+   * `upSinceMs` is the start of the oldest running node, and `pagingSinceMs` the start of Prometheus, if it has an
+   * Alertmanager. Only a node that has just started gives them.
+   */
   | {
       readonly type: 'seen';
       readonly url: string;
       readonly nowMs: number;
       readonly upSinceMs?: number | undefined;
+      readonly pagingSinceMs?: number | undefined;
     }
   | { readonly type: 'replaced'; readonly url: string }
   /** The node has had no response from the server for `silenceMaxMs`. */
@@ -140,6 +144,10 @@ export const isEmpty = ({ seenMs, isTorchring }: Source): boolean =>
 
 export const hasHistory = ({ sources }: TakeoverState): boolean =>
   sources.every((source) => source.missing === undefined || isEmpty(source));
+
+/** A time before the cluster's first scrape. It is unknown if the cluster ran before it had the flag. */
+export const unscrapedUntil = ({ beganMs, wasRunning }: TakeoverState): number | undefined =>
+  wasRunning === true ? undefined : beganMs - overlapMs;
 
 /** Returns the same object if the event changes nothing. */
 export function next(state: TakeoverState | undefined, event: TakeoverEvent): TakeoverState | undefined {
@@ -250,16 +258,21 @@ function imported(source: Source, range: Range, oldestMs: number): Source {
 
 function seen(
   state: TakeoverState,
-  { url, nowMs, upSinceMs }: Extract<TakeoverEvent, { type: 'seen' }>,
+  {
+    url,
+    nowMs,
+    upSinceMs,
+    pagingSinceMs = Number.POSITIVE_INFINITY,
+  }: Extract<TakeoverEvent, { type: 'seen' }>,
 ): TakeoverState {
   const source = state.sources.find((one) => one.url === url);
   if (source === undefined) return state;
   const lastMs = source.seenMs ?? state.beganMs;
-  // Prometheus has run while the cluster has not: the cluster lacks that time, and its alerts are out of date.
+  // Prometheus has paged while the cluster has not run: the cluster lacks that time, and its alerts are out of date.
   const hasGoneBack =
     state.active !== undefined &&
     upSinceMs !== undefined &&
-    upSinceMs > lastMs &&
+    upSinceMs > Math.max(lastMs, pagingSinceMs) &&
     nowMs - lastMs > silenceMaxMs;
   const isNews = source.seenMs === undefined || source.isTorchring === true || nowMs - lastMs >= heartbeatMs;
   if (!isNews) return state;

@@ -154,6 +154,8 @@ test('going back to Prometheus and forward again imports the time between', { sk
   world.route = () => node.url;
   await change.checkPushes();
   await world.prometheus.stop();
+  const endedMs = Date.now();
+  await node.waitFor('runs alone for a minute', () => Date.now() > endedMs + 61_000);
 
   // The flag stays set, and the URL is unreachable.
   await node.stop();
@@ -162,7 +164,7 @@ test('going back to Prometheus and forward again imports the time between', { sk
   await change.checkPages();
   await change.checkStatus();
 
-  // The way back without false pages: the rules keep running, with the samples that senders write to Prometheus.
+  // The way back, just after that restart: the rules keep running, with the samples that senders write to Prometheus.
   const { takenOverAt } = (await node.view()).takeover ?? {};
   await world.prometheus.restart();
   world.route = () => world.prometheus.url;
@@ -170,4 +172,32 @@ test('going back to Prometheus and forward again imports the time between', { sk
   await node.waitFor('the sender goes on', () => world.acknowledged.length > count + 8);
   await change.checkPushes();
   assert.equal((await node.view()).takeover?.takenOverAt, takenOverAt);
+});
+
+test('a cluster that was down keeps paging if Prometheus has no Alertmanager', { skip }, async (context) => {
+  const change = await Switch.prepare(context, {});
+  const { world } = change;
+  world.isReadable = true;
+  await change.startNodes(1);
+  const { node } = change;
+  await change.inSync();
+  await node.stop();
+  const stoppedMs = Date.now();
+  // Prometheus keeps this file in memory, and the node reads the original.
+  const config = readFileSync(world.configFile, 'utf8');
+  writeFileSync(world.configFile, config.replace(/^alerting:.*$/m, ''));
+  await world.prometheus.stop();
+  await world.prometheus.restart();
+  writeFileSync(world.configFile, config);
+  await world.prometheus.waitFor('runs alone for a minute', () => Date.now() > stoppedMs + 61_000);
+
+  // A new takeover could never end.
+  world.isReadable = false;
+  await node.restart();
+  await node.waitFor('has asked Prometheus', async () => {
+    return (await node.view()).takeover?.sources[0]?.state === 'answering';
+  });
+  world.levels['incident'] = 1;
+  await change.paged('Incident', 'firing');
+  assert.notEqual((await node.view()).takeover?.takenOverAt, null);
 });
