@@ -1,6 +1,6 @@
 export { exportSamples } from './export/export.ts';
 export { copyHistory } from './import/copy_history.ts';
-export { type Expired, expiredText } from './import/expired.ts';
+export type { Expired } from './import/expired.ts';
 export { importSamples } from './import/import.ts';
 export { normalized } from './import/scope.ts';
 export { readServerSettings, type ServerSettings } from './import/server/settings.ts';

@@ -1,7 +1,13 @@
 /** Imports the missing history of the servers, one after the other and newest first. */
 import { errorText, repeat } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import type { Range, Report, Skipped, TakeoverState } from './machine/state.ts';
+import {
+  type Range,
+  type Report,
+  type Skipped,
+  type TakeoverState,
+  unscrapedUntil,
+} from './machine/state.ts';
 import { forgottenRetention, lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
@@ -117,7 +123,11 @@ export class HistoryImport {
     try {
       const { groups } = await this.#survey(url);
       const seam = seamSettings(store.state ?? state, config, groups, isShadow);
-      await this.#thread.run('copy', { from: { url }, range, seam }, onProgress);
+      await this.#thread.run(
+        'copy',
+        { from: { url }, range, seam, unscrapedUntilMs: unscrapedUntil(state) },
+        onProgress,
+      );
     } finally {
       roomCheck.cancel();
     }

@@ -3,7 +3,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import { type Holder, overlapMs, type Skipped, type TakeoverState } from './machine/state.ts';
+import { type Holder, overlapMs, type Skipped, type TakeoverState, unscrapedUntil } from './machine/state.ts';
 import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
 import type { CopyProgress, CopyRequest } from './thread/messages.ts';
 
@@ -87,12 +87,13 @@ export class InheritedDirectory {
     try {
       const damage = new Set<string>();
       const from = { directory, modifiedMs: this.#modifiedMs };
+      const request = { from, seam, unscrapedUntilMs: unscrapedUntil(state) };
       let skipped: Skipped | undefined;
       const onProgress = (progress: CopyProgress): void => {
         skipped ??= progress.skipped;
       };
       for (const read of readsOf(state, Math.floor(clock.nowMs())))
-        for (const one of (await this.#thread.run('copy', { from, seam, ...read }, onProgress)).damage)
+        for (const one of (await this.#thread.run('copy', { ...request, ...read }, onProgress)).damage)
           damage.add(one);
       if (skipped !== undefined) log.warn({ directory }, skipped.text);
       await store.apply({

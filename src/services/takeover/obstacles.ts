@@ -133,7 +133,7 @@ export function forgottenRetention(
   if (!isDefaultRetention || oldestMs === 0 || ageMs <= keptMsMax(retentionMs)) return undefined;
   return (
     `Prometheus has ${Math.floor(ageMs / dayMs)} days of history, but the cluster keeps only the default of ${retentionMs / dayMs} days. ` +
-    'Set --storage.tsdb.retention.time on every node'
+    "Set --storage.tsdb.retention.time on every node to Prometheus' retention. A forced takeover skips the older samples"
   );
 }
 

@@ -1,7 +1,5 @@
 /** The history that an import skips because it is older than the cluster's retention. */
 import type { TimeRange } from '../../../formats/prometheus_files/index.ts';
-import { formatDuration } from '../../../lib/model/index.ts';
-import { shownTime } from '../progress.ts';
 import type { Scope } from './scope.ts';
 import { dayMs } from './source.ts';
 
@@ -18,8 +16,3 @@ export function expiredOf({ findings, selected, stored, cluster }: Scope): Expir
   const neededDays = Math.ceil((nowMs - minMs) / dayMs) + 1;
   return { minMs, maxMs: Math.min(stored.minMs, selected.maxMs), retentionMs, neededDays };
 }
-
-/** Continues a sentence that ends in "samples". `nextStep` is what the user does after raising the retention. */
-export const expiredText = ({ minMs, maxMs, retentionMs, neededDays }: Expired, nextStep: string): string =>
-  `from about ${shownTime(minMs)} to ${shownTime(maxMs)}: they are older than the cluster's retention of ${formatDuration(retentionMs)}. ` +
-  `To keep them, set --storage.tsdb.retention.time=${neededDays}d or more on every node and ${nextStep}`;

@@ -1,7 +1,9 @@
 /** What an import tells the user before it starts and when it has ended. */
+
+import { formatDuration } from '../../../lib/model/index.ts';
 import type { TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import { counted, grouped, roughDuration, shownTime } from '../progress.ts';
-import { expiredOf, expiredText } from './expired.ts';
+import { expiredOf } from './expired.ts';
 import type { Findings } from './findings.ts';
 import type { Scope } from './scope.ts';
 import type { Source } from './source.ts';
@@ -34,8 +36,12 @@ export function warningsOf(source: Source, scope: Scope, info: TransferClient['i
   const expired = expiredOf(scope);
   const samples =
     findings.expired > 0 ? `about ${counted(Math.ceil(findings.expired), 'sample')}` : 'the samples';
-  if (expired !== undefined) warnings.push(`Skipping ${samples} ${expiredText(expired, 'import again')}.`);
-  else if (findings.expired > 0) warnings.push(`Skipping ${samples} from before 1970.`);
+  if (expired !== undefined) {
+    warnings.push(
+      `Skipping ${samples} from about ${shownTime(expired.minMs)} to ${shownTime(expired.maxMs)}: they are older than the cluster's retention of ${formatDuration(expired.retentionMs)}. ` +
+        `To keep them, set --storage.tsdb.retention.time=${expired.neededDays}d or more on every node and import again.`,
+    );
+  } else if (findings.expired > 0) warnings.push(`Skipping ${samples} from before 1970.`);
   if (info.retentionBytes > 0 && source.bytes > info.retentionBytes) {
     const megabytes = (bytes: number): string => `${grouped(bytes / 2 ** 20)} MiB`;
     warnings.push(

@@ -20,6 +20,8 @@ export interface CopyRequest {
   /** Default: all series. */
   readonly selectors?: readonly string[] | undefined;
   readonly seam: SeamSettings;
+  /** For the advice on skipped history. */
+  readonly unscrapedUntilMs?: number | undefined;
 }
 
 export interface CopyProgress {

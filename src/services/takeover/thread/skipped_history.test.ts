@@ -8,7 +8,7 @@ const nowMs = 2000 * dayMs;
 function textOf(retentionDays: number, historyDays: number, downDays = 0): string | undefined {
   const [retentionMs, minMs] = [retentionDays * dayMs, nowMs - historyDays * dayMs];
   const expired = { minMs, maxMs: nowMs - retentionMs, retentionMs, neededDays: historyDays + 1 };
-  return skippedHistory(expired, nowMs - downDays * dayMs)?.text;
+  return skippedHistory(expired, nowMs - downDays * dayMs, undefined)?.text;
 }
 
 test('skipped history is named, unless the late deletion of a block explains it', () => {

@@ -41,7 +41,7 @@ function serverAt(url: string, use: 'samples' | 'api'): SourceServer {
 }
 
 const tasks: Tasks = {
-  async copy({ from, range, selectors, seam }, onProgress) {
+  async copy({ from, range, selectors, seam, unscrapedUntilMs }, onProgress) {
     let last: CopyProgress = { completeFromMs: range.maxMs + 1, oldestMs: 0, share: 0 };
     const api = new ClusterApi([connection], {
       clock,
@@ -57,7 +57,7 @@ const tasks: Tasks = {
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
       onProgress: ({ expired, ...progress }) => {
-        last = { ...progress, skipped: skippedHistory(expired, ranMs) };
+        last = { ...progress, skipped: skippedHistory(expired, ranMs, unscrapedUntilMs) };
         onProgress(last);
       },
     });

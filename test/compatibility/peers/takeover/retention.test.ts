@@ -14,6 +14,7 @@ import { TestNodes } from '../../../harness/nodes.ts';
 import { skipWithoutPeers as skip, startReal } from '../programs.ts';
 import { isInSync } from './switch.ts';
 
+const testsBeganMs = Date.now();
 const retention = '--storage.tsdb.retention.time=90d';
 const skipped =
   /skipped Prometheus' samples from .* retention of 15d.*--storage.tsdb.retention.time=4\dd.*torchring import/;
@@ -64,8 +65,11 @@ async function checkImport(
   const flags = [takeOver, retention, '--web.enable-admin-api'];
   const node = await nodes.add({ name: 'node', flags }, old.ports).restart();
   await node.waitFor('in sync', () => isInSync(node));
-  assert.match(await cluster(node, 'status'), skipped, 'a longer retention imports nothing by itself');
-  const imported = await torchring(nodes.directory, 'import', ...source, `--url=${node.url}`);
+  const status = await cluster(node, 'status');
+  assert.match(status, skipped, 'a longer retention imports nothing by itself');
+  const [end, time] = /--end=(\S+Z)/.exec(status) ?? assert.fail(status);
+  assert.ok(Date.parse(time ?? '') < testsBeganMs, 'before the first scrape');
+  const imported = await torchring(nodes.directory, 'import', ...source, end, `--url=${node.url}`);
   assert.equal(imported.code, 0, imported.error);
   assert.equal(await oldSamples(node), '2');
 }
@@ -75,14 +79,13 @@ test('a forced takeover names the history that it skips, and an import adds it l
 }, async (context) => {
   const { nodes, server } = await prepare(context, 40);
   const takeOver = `--take-over=${server.url}`;
-  const end = `--end=${new Date().toISOString()}`;
   const forced = await nodes.start({ name: 'node', flags: [takeOver] });
   await forced.waitFor('is blocked', () => forced.hasProblem('takeover_blocked'));
   await cluster(forced, 'take-over');
   await reaches(forced, 'following');
   await checkTold(forced);
 
-  await checkImport(nodes, forced, takeOver, ['remote-read', server.url, end]);
+  await checkImport(nodes, forced, takeOver, ['remote-read', server.url]);
 });
 
 test('skipped history is named if a proxy hides /metrics, and raises no alert', { skip }, async (context) => {
@@ -104,7 +107,7 @@ test('skipped history is named if a proxy hides /metrics, and raises no alert', 
 test('skipped history is named if it is in the directory of a dead Prometheus', { skip }, async (context) => {
   const { nodes, server, directory } = await prepare(context, 40);
   await server.stop();
-  const [takeOver, end] = [`--take-over=${server.url}`, `--end=${new Date().toISOString()}`];
+  const takeOver = `--take-over=${server.url}`;
   const node = nodes.add({ name: 'node', flags: [takeOver] }, await freePorts(portsPerNode));
   cpSync(directory, node.data, { recursive: true });
   await node.restart();
@@ -112,7 +115,7 @@ test('skipped history is named if it is in the directory of a dead Prometheus', 
   await cluster(node, 'take-over');
   await node.waitFor('has the history', async () => (await node.view()).takeover?.percent === 100);
   await checkTold(node);
-  await checkImport(nodes, node, takeOver, ['prometheus', node.data, end]);
+  await checkImport(nodes, node, takeOver, ['prometheus', node.data]);
 });
 
 test('a block that has just passed the retention is not mentioned', { skip }, async (context) => {
