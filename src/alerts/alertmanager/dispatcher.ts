@@ -94,6 +94,8 @@ interface InFlight {
   /** The group that began it. Undefined if another leader began it. */
   readonly groupId: string | undefined;
   phase: Phase;
+  /** A flush of its group has left out this integration, because the notification was still running. */
+  hasBlockedFlush?: boolean;
   /** Reported meanwhile, and compared with the outcome. */
   lateSends?: LateSend[];
 }
@@ -395,8 +397,10 @@ export class Dispatcher {
     let blocked = false;
     if (alerts.length > 0) {
       for (const logged of this.#loggedIntegrations(group)) {
-        // Decided again at the next flush, when the outcome of the running notification is known.
-        if (this.#running.has(integrationId(logged.target))) {
+        // Decided again when the outcome of the running notification is known.
+        const running = this.#inFlight.get(this.#running.get(integrationId(logged.target)) ?? '');
+        if (running !== undefined) {
+          running.hasBlockedFlush = true;
           blocked = true;
           continue;
         }
@@ -665,8 +669,10 @@ export class Dispatcher {
     this.#running.delete(integrationId(intent));
     const group = this.#groups.get(flight.groupId ?? '') ?? this.#groupOf(flight.request);
     group?.conclude(key, ok);
+    // Retries end just after the next flush. Without another flush, nothing would be tried for a whole group_interval.
+    const isDueAgain = !ok && (flight.hasBlockedFlush === true || this.#isEdited(intent));
     if (group?.idle) this.#groups.delete(group.id);
-    else if (group !== undefined && !ok && this.#isEdited(intent)) this.#flushSoon(group, nowMs);
+    else if (group !== undefined && isDueAgain) this.#flushSoon(group, nowMs);
     return flight.lateSends?.flatMap((send) => this.#sentLate(send, nowMs)) ?? [];
   }
 

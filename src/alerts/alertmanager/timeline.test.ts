@@ -120,6 +120,21 @@ test('a failed notification is tried again at the next group_interval under the 
   assert.deepEqual(line.pass(hour, keep), []);
 });
 
+test('a notification that is retried until the next flush and then fails is begun again at once, and only once', () => {
+  const line = new Timeline(alertmanagerConfig());
+  const keep = (): void => line.push({ id: 'a' });
+  const failure = { reason: 'serverError', message: 'status 500' } as const;
+  line.slow = true;
+  keep();
+  line.pass(6 * minute, keep);
+  line.slow = false;
+  line.answer = () => failure;
+  line.release(failure);
+  line.pass(second, keep);
+  assert.equal(line.deliveries.length, 2);
+  assert.deepEqual(line.pass(4 * minute, keep), []);
+});
+
 test('one integration failing does not make the other repeat; the resolution waits for both', () => {
   const line = new Timeline(
     alertmanagerConfig({ receivers: [receiverConfig('team', [webhookConfig(), webhookConfig()])] }),
