@@ -398,7 +398,7 @@ export class Dispatcher {
     if (alerts.length > 0) {
       for (const logged of this.#loggedIntegrations(group)) {
         // Decided again when the outcome of the running notification is known.
-        const running = this.#inFlight.get(this.#running.get(integrationId(logged.target)) ?? '');
+        const running = this.#flightTo(integrationId(logged.target));
         if (running !== undefined) {
           running.hasBlockedFlush = true;
           blocked = true;
@@ -481,8 +481,7 @@ export class Dispatcher {
   #loggedIntegrations({ route, key }: AggregationGroup): LoggedIntegration[] {
     return withLogKeys(this.#integrations.get(route.options.receiver) ?? [], key, {
       count: Math.max(this.#options.log.slotCount, this.#slotCount),
-      occupant: (slot) =>
-        this.#inFlight.get(this.#running.get(integrationId(slot)) ?? '')?.request.intent ?? this.#entry(slot),
+      occupant: (slot) => this.#flightTo(integrationId(slot))?.request.intent ?? this.#entry(slot),
     });
   }
 
@@ -563,13 +562,18 @@ export class Dispatcher {
     if (known !== undefined && known.timestampMs >= entry.timestampMs) return [];
     this.#uncommitted.keep(integrationId(entry), outcome);
     for (const each of entry.firing) this.#announcedBefore.set(each, nowMs);
-    const running = this.#running.get(integrationId(entry)) ?? '';
-    return this.#inFlight.get(running)?.phase === 'inherited' ? this.#conclude(running, true, nowMs) : [];
+    const flight = this.#flightTo(integrationId(entry));
+    return flight?.phase === 'inherited' ? this.#conclude(flight.request.intent.key, true, nowMs) : [];
+  }
+
+  /** The notification in flight for an `integrationId`. */
+  #flightTo(id: string): InFlight | undefined {
+    return this.#inFlight.get(this.#running.get(id) ?? '');
   }
 
   #sentLate(send: LateSend, nowMs: number): DispatcherEffect[] {
     const { entry: late } = send;
-    const flight = this.#inFlight.get(this.#running.get(integrationId(late)) ?? '');
+    const flight = this.#flightTo(integrationId(late));
     if (flight !== undefined) {
       // A slow receiver may respond to the newer notification long after it has acted on it.
       const endedAtMs = spans(send, flight.request.intent.createdAtMs) ? Infinity : send.endedAtMs;
@@ -654,7 +658,7 @@ export class Dispatcher {
         notified: new Set(entry?.firing),
         notifiedAtMs: entry?.timestampMs ?? 0,
         isShadowed: isShadowed(entry),
-        sending: new Set(this.#inFlight.get(this.#running.get(id) ?? '')?.request.intent.firing),
+        sending: new Set(this.#flightTo(id)?.request.intent.firing),
         error: group.errors?.get(id),
       };
     });
