@@ -103,6 +103,11 @@ class Storm {
     );
   }
 
+  /** The queries that have read `many`, without their times. */
+  get largeQueries(): (string | undefined)[] {
+    return this.world.queried.filter((text) => text.includes('many')).map((text) => text.split('@')[0]);
+  }
+
   get status(): string {
     return String(ruleProblems([this.group]).map(({ code, message }) => `${code}: ${message}`));
   }
@@ -129,10 +134,7 @@ test('a resting rule only counts its results, until they have halved', async () 
   await storm.run(3);
   storm.series = 4_001;
   await storm.run(1);
-  const queries = storm.world.queried
-    .filter((text) => text.includes('many'))
-    .map((text) => text.split('@')[0]);
-  assert.deepEqual(queries, ['many', ...new Array(3).fill('count(many\n)')]);
+  assert.deepEqual(storm.largeQueries, ['many', ...new Array(3).fill('count(many\n)')]);
   assert.match(storm.status, /^rules_slow/);
   storm.series = 4_000;
   await storm.run(1);
@@ -148,10 +150,7 @@ test('after its storm, a resting rule runs one query in each interval, and a new
   await storm.run(2);
   storm.series = 8_000;
   await storm.run(2);
-  const queries = storm.world.queried
-    .filter((text) => text.includes('many'))
-    .map((text) => text.split('@')[0]);
-  assert.deepEqual(queries, ['many', 'many', 'many', 'count(many\n)']);
+  assert.deepEqual(storm.largeQueries, ['many', 'many', 'many', 'count(many\n)']);
   assert.deepEqual(firingIn(storm.group), []);
   assert.match(storm.status, /^rules_slow: Rule "Storm"/);
 });
