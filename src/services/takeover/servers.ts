@@ -1,5 +1,5 @@
 /** The control thread's connections to the servers of `--take-over`. It only asks which program responds there, and whether that pages. */
-import type { ServerSettings } from '../../bulk/migrate/index.ts';
+import type { ServerSettings, SourceServer } from '../../bulk/migrate/index.ts';
 import type { Clock } from '../../lib/base/index.ts';
 import type { TakeoverDeps } from './takeover.ts';
 
@@ -11,32 +11,33 @@ export interface Servers extends Pick<TakeoverDeps, 'probe' | 'pagingSinceMs'> {
 
 /** Rejects, naming the file and line, if the settings are invalid. */
 export async function openServers(settingsFile: string, clock: Clock, version: string): Promise<Servers> {
-  const { readServerSettings, SourceServer } = await import('../../bulk/migrate/index.ts');
-  const settings = readServerSettings(settingsFile === '' ? undefined : settingsFile);
-  const ask = async <T>(url: string, path: string, signal: AbortSignal): Promise<Partial<T>> => {
-    const server = new SourceServer(url, settings, { clock, version, retryForMs: 0 });
+  const migrate = await import('../../bulk/migrate/index.ts');
+  const { hasAlertmanager, startedMsOf } = await import('./thread/server_state.ts');
+  const settings = migrate.readServerSettings(settingsFile === '' ? undefined : settingsFile);
+  const ask = async <T>(
+    url: string,
+    signal: AbortSignal,
+    read: (server: SourceServer, within: AbortSignal) => Promise<T>,
+  ): Promise<T> => {
+    const server = new migrate.SourceServer(url, settings, { clock, version, retryForMs: 0 });
     try {
-      const within = AbortSignal.any([signal, AbortSignal.timeout(probeDeadlineMs)]);
-      return (await server.data(`/api/v1/${path}`, {}, within)) as Partial<T>;
+      return await read(server, AbortSignal.any([signal, AbortSignal.timeout(probeDeadlineMs)]));
     } finally {
       server.close();
     }
   };
   return {
     settings,
-    async probe(url, signal) {
-      const { revision } = await ask<{ revision: string }>(url, 'status/buildinfo', signal);
-      return revision?.startsWith('torchring-') ? 'torchring' : 'prometheus';
-    },
-    async pagingSinceMs(url, signal) {
-      const { activeAlertmanagers } = await ask<{ activeAlertmanagers: unknown[] }>(
-        url,
-        'alertmanagers',
-        signal,
-      );
-      if (!activeAlertmanagers?.length) return undefined;
-      const { startTime = '' } = await ask<{ startTime: string }>(url, 'status/runtimeinfo', signal);
-      return Date.parse(startTime) || 0;
-    },
+    probe: (url, signal) =>
+      ask(url, signal, async (server, within) => {
+        const { revision } = (await server.data('/api/v1/status/buildinfo', {}, within)) as {
+          revision?: string;
+        };
+        return revision?.startsWith('torchring-') ? 'torchring' : 'prometheus';
+      }),
+    pagingSinceMs: (url, signal) =>
+      ask(url, signal, async (server, within) =>
+        (await hasAlertmanager(server, within)) ? startedMsOf(server, within) : undefined,
+      ),
   };
 }

@@ -16,7 +16,14 @@ import {
   type NodeView,
   type Observation,
 } from './machine/observations.ts';
-import { type Holder, heartbeatMs, isSameHolder, silenceMaxMs, type TakeoverState } from './machine/state.ts';
+import {
+  type Holder,
+  heartbeatMs,
+  isSameHolder,
+  mayHaveGoneBack,
+  silenceMaxMs,
+  type TakeoverState,
+} from './machine/state.ts';
 import { takeoverProblems, takeoverView } from './view.ts';
 
 const tickMs = 500;
@@ -118,12 +125,14 @@ export class Takeover {
 
   async #probe(url: string, signal: AbortSignal): Promise<void> {
     const { heardMs } = this.#observations.get(url) as Observation;
-    const { probe, pagingSinceMs, clock } = this.#deps;
+    const { probe, pagingSinceMs, clock, store } = this.#deps;
     const observation = await probe(url, signal)
       .then(async (last): Promise<Observation> => {
         if (last !== 'prometheus') return { url, last, heardMs };
-        const sinceMs = this.#isNew ? await pagingSinceMs(url, signal) : undefined;
-        return { url, last, heardMs: Math.floor(clock.nowMs()), pagingSinceMs: sinceMs };
+        const nowMs = Math.floor(clock.nowMs());
+        const isAsked = this.#isNew && mayHaveGoneBack(store.state, url, nowMs);
+        const sinceMs = isAsked ? await pagingSinceMs(url, signal) : undefined;
+        return { url, last, heardMs: nowMs, pagingSinceMs: sinceMs };
       })
       .catch((error): Observation => ({ url, last: 'failed', error: errorText(error), heardMs }));
     this.#observations.set(url, observation);

@@ -9,7 +9,7 @@ export interface Observation {
   readonly error?: string;
   /** The last response from Prometheus, or else when the node began to ask. */
   readonly heardMs: number;
-  /** When Prometheus started, if it has an Alertmanager. Only a new node asks for that. */
+  /** When Prometheus started, if it has an Alertmanager. Only a new node asks for that, after a long silence. */
   readonly pagingSinceMs?: number | undefined;
 }
 

@@ -149,6 +149,16 @@ export const hasHistory = ({ sources }: TakeoverState): boolean =>
 export const unscrapedUntil = ({ beganMs, wasRunning }: TakeoverState): number | undefined =>
   wasRunning === true ? undefined : beganMs - overlapMs;
 
+/**
+ * Whether a response at `nowMs` can show that the team had gone back to Prometheus. That takes a long silence before it.
+ * The node's state may be out of date, so a takeover that is still waiting there does not rule it out.
+ */
+export function mayHaveGoneBack(state: TakeoverState | undefined, url: string, nowMs: number): boolean {
+  if (state === undefined) return true;
+  const lastMs = state.sources.find((one) => one.url === url)?.seenMs ?? state.beganMs;
+  return nowMs - lastMs > silenceMaxMs;
+}
+
 /** Returns the same object if the event changes nothing. */
 export function next(state: TakeoverState | undefined, event: TakeoverEvent): TakeoverState | undefined {
   const after = event.type === 'claimed' ? claimed(state, event) : state && changed(state, event);
@@ -273,7 +283,7 @@ function seen(
     state.active !== undefined &&
     upSinceMs !== undefined &&
     upSinceMs > Math.max(lastMs, pagingSinceMs) &&
-    nowMs - lastMs > silenceMaxMs;
+    mayHaveGoneBack(state, url, nowMs);
   const isNews = source.seenMs === undefined || source.isTorchring === true || nowMs - lastMs >= heartbeatMs;
   if (!isNews) return state;
   const after = withSource(state, url, (one) => ({

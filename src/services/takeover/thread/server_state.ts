@@ -1,6 +1,6 @@
 /** Reads a Prometheus' targets, rules and size from its HTTP API. */
 import type { CopiedRule } from '../../../alerts/state/index.ts';
-import type { SourceServer } from '../../../bulk/migrate/index.ts';
+import { SourceError, type SourceServer } from '../../../bulk/migrate/index.ts';
 import { parseFloatText } from '../../../lib/model/index.ts';
 
 type Server = Pick<SourceServer, 'data' | 'text'>;
@@ -71,18 +71,37 @@ function isVersion2({ version = '', goVersion = '' }: Partial<Texts>): boolean {
   return version === '' ? Number(/^go1\.(\d+)/.exec(goVersion)?.[1]) < 22 : version.startsWith('2.');
 }
 
+export async function hasAlertmanager(server: Server, signal: AbortSignal): Promise<boolean> {
+  const { activeAlertmanagers } = (await server.data('/api/v1/alertmanagers', {}, signal)) as {
+    activeAlertmanagers?: readonly unknown[] | null;
+  };
+  return Boolean(activeAlertmanagers?.length);
+}
+
+/** A server whose start is unknown, as behind a proxy that hides the route, counts as having always run. */
+export async function startedMsOf(server: Server, signal: AbortSignal): Promise<number> {
+  try {
+    const { startTime = '' } = (await server.data(
+      '/api/v1/status/runtimeinfo',
+      {},
+      signal,
+    )) as Partial<Texts>;
+    return Date.parse(startTime) || 0;
+  } catch (error) {
+    if (error instanceof SourceError && error.kind === 'fatal') return 0;
+    throw error;
+  }
+}
+
 export async function surveyOf(server: Server, signal: AbortSignal): Promise<Survey> {
   const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal)) as {
     activeTargets: readonly { scrapePool: string; health: string; labels: Texts }[];
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
   const build = (await server.data('/api/v1/status/buildinfo', {}, signal)) as Partial<Texts>;
-  const { activeAlertmanagers } = (await server.data('/api/v1/alertmanagers', {}, signal)) as {
-    activeAlertmanagers: readonly unknown[];
-  };
   return {
     isVersion2: isVersion2(build),
-    hasAlertmanager: activeAlertmanagers.length > 0,
+    hasAlertmanager: await hasAlertmanager(server, signal),
     rules: groups.flatMap(({ name: group, rules }) => rules.map(({ name }) => ({ group, name }))),
     targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
       scrapePool,
@@ -102,8 +121,7 @@ export async function alertingRulesOf(server: Server, signal: AbortSignal): Prom
   const groups = await groupsOf(server, { type: 'alert' }, signal);
   const hasAlerts = groups.some(({ rules }) => rules.some(({ alerts }) => alerts?.length));
   // Read after the alerts, so that they are never newer than the start that they are compared with.
-  const info = hasAlerts ? await server.data('/api/v1/status/runtimeinfo', {}, signal) : {};
-  const serverStartedMs = Date.parse((info as { startTime?: string }).startTime ?? '');
+  const serverStartedMs = hasAlerts ? await startedMsOf(server, signal) : 0;
   return groups.flatMap(({ file, name: group, rules }) =>
     rules
       .filter(({ type }) => type === 'alerting')

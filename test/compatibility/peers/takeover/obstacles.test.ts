@@ -168,3 +168,19 @@ test('a wrong URL stops the rules of a new cluster, but not those of one that ra
   await old.waitFor('evaluates', async () => (await query(old.url, evaluated)).data.result.length > 0);
   assert.deepEqual(await alertsOf(fresh), {});
 });
+
+test("a proxy that hides Prometheus' start time does not delay the takeover", { skip }, async (context) => {
+  const change = await Switch.prepare(context, { laterSeconds: 3_600 });
+  change.world.hiddenPath = '/api/v1/status/runtimeinfo';
+  await change.startNodes(1);
+  const { node } = change;
+  const source = async () => (await node.view()).takeover?.sources[0];
+  await node.waitFor('has asked Prometheus', async () => {
+    const { state, error } = (await source()) ?? {};
+    return state === 'answering' || Boolean(error);
+  });
+  assert.equal((await source())?.state, 'answering');
+  change.world.isReadable = true;
+  await change.inSync();
+  await change.hasSameAlerts();
+});

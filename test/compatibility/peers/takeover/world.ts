@@ -107,6 +107,8 @@ export class World {
   isReadable = false;
   /** The size that `source` reports in place of the real one. */
   blockBytes: number | undefined;
+  /** A path for which `source` responds with 404. */
+  hiddenPath: string | undefined;
   /** A proxy in front of the first replica. */
   source = '';
   /** Of the application, the pager and the `remote_write` receiver. */
@@ -237,6 +239,7 @@ ${name === 'team' ? `remote_write: [{url: 'http://${this.address}/write', queue_
   #proxy(...[incoming, response]: Parameters<RequestListener>): void {
     const { url, method, headers } = incoming;
     if (url === '/api/v1/read' && !this.isReadable) return void response.writeHead(503).end('not yet');
+    if (url === this.hiddenPath) return void response.writeHead(404).end();
     if (url === '/metrics' && this.blockBytes !== undefined)
       return void response.end(`prometheus_tsdb_storage_blocks_bytes ${this.blockBytes}\n`);
     const forwarded = request(this.prometheus.url + url, { method, headers }, (reply) =>
