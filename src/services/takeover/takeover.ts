@@ -55,6 +55,8 @@ export class Takeover {
   readonly #deps: TakeoverDeps;
   readonly #observations: Map<string, Observation>;
   readonly #startedMs: number;
+  /** On the wall clock. */
+  readonly #startedAtMs: number;
   readonly #stops: (() => void)[];
   #joinedMs = Number.POSITIVE_INFINITY;
   #importer: { readonly beganMs: number; readonly work: Importer } | undefined;
@@ -66,6 +68,7 @@ export class Takeover {
     const { cluster, clock, log, urls } = deps;
     this.#deps = deps;
     this.#startedMs = clock.monotonicMs();
+    this.#startedAtMs = Math.floor(clock.nowMs());
     this.#wasRunning = deps.hasStores && cluster.raft.group() !== undefined;
     this.#observations = new Map(urls.map((url) => [url, { url, heardMs: Math.floor(clock.nowMs()) }]));
     const failed = (error: unknown): void =>
@@ -181,7 +184,8 @@ export class Takeover {
     const runsAnyway = this.#isUpgrading || (!isAsking && keepsRunning(store.state, view, this.#wasRunning));
     const isWaiting = active === undefined && !runsAnyway;
     if (isWaiting === this.isWaiting && active?.sinceMs === this.active?.sinceMs) return;
-    if (active !== undefined) log.info({ cause: active.cause }, 'The cluster has taken over from Prometheus');
+    if (active !== undefined && active.sinceMs >= this.#startedAtMs)
+      log.info({ cause: active.cause }, 'The cluster has taken over from Prometheus');
     [this.isWaiting, this.active] = [isWaiting, active];
     onChange();
   }

@@ -32,6 +32,10 @@ test('a URL that has never responded blocks until an operator goes ahead, and on
   assert.match((await command('status')).out, /error.*The takeover waits.*takeover_blocked/);
   assert.match((await command('take-over')).out, /^The cluster took over at/);
   await node.waitFor('in sync', () => isInSync(node));
+  await node.stop();
+  await node.restart();
+  await node.waitFor('in sync again', () => isInSync(node));
+  assert.equal(node.logLines().filter((line) => line.includes('has taken over')).length, 1);
 
   const second = await startNode(context, [`--take-over=${node.url}`, '--workers=1']);
   await second.waitFor('in sync', () => isInSync(second));
