@@ -459,3 +459,16 @@ test("the leader's reply tells a rule on any node how many of its alerts had no 
   await world.scheduler.runUntilSettled(b.post(alerts));
   assert.deepEqual(world.refused, ['x', 'y']);
 });
+
+test('a stop waits for a notification in flight only for the time that it has left', async (context) => {
+  const { world, service, attempt } = await notifying(context);
+  await attempt(0);
+  let hasStopped = false;
+  void service.stop(1_000).then(() => {
+    hasStopped = true;
+  });
+  await world.scheduler.runFor(900);
+  assert.equal(hasStopped, false);
+  await world.scheduler.runFor(3_500);
+  assert.equal(hasStopped, true);
+});

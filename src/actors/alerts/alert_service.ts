@@ -222,7 +222,7 @@ export class AlertService {
   }
 
   /** Lets notifications in flight finish and be recorded, so that the next leader does not repeat them. */
-  async stop(): Promise<void> {
+  async stop(waitMsMax: number): Promise<void> {
     const { cluster, clock, log } = this.#deps;
     this.#isStopping = true;
     const terms = [...this.#terms];
@@ -232,7 +232,7 @@ export class AlertService {
       log.info({}, 'Waiting for notifications in flight before stopping');
       // The next leader sends new notifications meanwhile.
       await cluster.admin.stepDown();
-      await waitWhile(clock, isSending, stopRequestsMs);
+      await waitWhile(clock, isSending, Math.min(stopRequestsMs, waitMsMax));
     }
     await waitWhile(
       clock,

@@ -47,8 +47,8 @@ type TargetMetadataRequest = { metric?: string; limit?: number; matchTarget?: st
 export const targetsCall: WorkerCall<{ isBrief?: boolean } | undefined, ActiveTarget> = workerCall('targets');
 export const metadataCall: WorkerCall<MetadataRequest, MetadataEntry> = workerCall('metadata');
 export const targetMetadataCall: WorkerCall<TargetMetadataRequest, object> = workerCall('targetMetadata');
-/** The node is stopping: returns when the scrapes in flight are stored. */
-export const drainScrapesCall: LocalCall<void, void> = localCall('drainScrapes', { deadlineMs: 7_000 });
+/** The node is stopping: waits a few seconds for the scrapes in flight, and returns whether they are stored. */
+export const drainScrapesCall: LocalCall<void, boolean> = localCall('drainScrapes', { deadlineMs: 7_000 });
 
 type Parts = { calls: CallHandlers; scrapes: ScrapeManager; hosted: HostedShards };
 

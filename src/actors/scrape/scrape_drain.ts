@@ -19,11 +19,17 @@ export class ScrapeDrain {
     }
   }
 
-  /** `abandon` cancels the scrapes of targets that have not responded in time. */
-  async run(clock: Clock, isScraping: () => boolean, abandon: () => void): Promise<void> {
-    this.isDraining = true;
-    await waitWhile(clock, isScraping, responseWaitMs);
-    abandon();
+  /**
+   * Resolves with whether all scrapes are stored. If not, another call waits for them again. `abandon` cancels the scrapes
+   * of targets that have not responded in time.
+   */
+  async run(clock: Clock, isScraping: () => boolean, abandon: () => void): Promise<boolean> {
+    if (!this.isDraining) {
+      this.isDraining = true;
+      await waitWhile(clock, isScraping, responseWaitMs);
+      abandon();
+    }
     await waitWhile(clock, () => this.#storing > 0, storeWaitMs);
+    return this.#storing === 0;
   }
 }

@@ -315,8 +315,8 @@ export class ScrapeManager {
     this.#deps.staleness.review();
   }
 
-  /** Starts no further scrape, and resolves when those in flight are stored. */
-  drain(): Promise<void> {
+  /** Starts no further scrape, and resolves with whether those in flight were stored in time. */
+  drain(): Promise<boolean> {
     const scraping = (): RunningTarget[] =>
       [...this.#allRunning(), ...this.#retired].filter(({ status }) => status.isScraping);
     const abandon = (): void => {

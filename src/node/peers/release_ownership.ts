@@ -12,7 +12,7 @@ interface Deps {
   readonly log: Logger;
 }
 
-/** A new table takes about 0.6 s. The whole stop must fit into the 10 s after which container runtimes kill a process. */
+/** A new table takes about 0.6 s. The stop of a healthy cluster's node must fit into the 10 s after which container runtimes kill a process. */
 const deadlineMs = 2_000;
 
 /** Never rejects: a shard that has not moved in time does so when the node has left. */

@@ -122,7 +122,7 @@ export function wireAlerting(
     ...sender.problems(),
   ]);
   context.onStop(() => quorum.stop());
-  context.onStop(() => alerts.stop());
+  context.onStop(({ inFlightMs }) => alerts.stop(inFlightMs));
   return {
     rules,
     alerts,

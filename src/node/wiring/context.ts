@@ -72,8 +72,11 @@ export interface ClusterContext extends NodeContext {
   /** Called during a shutdown, once a power failure can lose no write any more. */
   readonly onSynced?: () => void;
   /** Registers a shutdown step. Steps run in reverse order, before the node leaves the cluster. */
-  readonly onStop: (step: () => void | Promise<void>) => void;
+  readonly onStop: (step: StopStep) => void;
 }
+
+/** `inFlightMs` is what remains of the time that the waits for scrapes and for notifications in flight share. */
+export type StopStep = (budget: { inFlightMs: number }) => void | Promise<void>;
 
 export function createContext(environment: Environment): NodeContext {
   const { flags, settings, random, log, registry } = environment;

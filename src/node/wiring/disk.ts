@@ -18,6 +18,8 @@ import type { ClusterContext } from './context.ts';
 const marksPerMinuteMax = 10;
 /** The next owner continues from the stored position, so flushing only spares the receiver some repeats. */
 const clusterFlushMs = 2_000;
+/** Nobody sends a scrape again, so the wait must outlast the failover of an owner or follower that hangs. */
+const drainMs = 18_000;
 
 /** Wired last: storing a scrape needs the other services, so the drain is the first step of a shutdown. */
 export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
@@ -43,8 +45,10 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
     cluster.diskState.setStoresWritable(!isSplitStalled && !states.has('refusing'));
   });
   onStop(keepDiskMarked(cluster, clock));
-  onStop(async () => {
-    await Promise.allSettled(workers.each(drainScrapesCall, undefined));
+  onStop(async (budget) => {
+    const startMs = clock.monotonicMs();
+    await drainScrapes(context);
+    budget.inFlightMs -= clock.monotonicMs() - startMs;
     const hasOthers = cluster.members
       .all()
       .some(({ meta, state }) => state === 'alive' && meta.id !== cluster.nodeId);
@@ -57,6 +61,23 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
     if (workers.isComplete && syncs.every(({ status }) => status === 'fulfilled')) context.onSynced?.();
     await Promise.allSettled(workers.each(flushRemoteWriteCall, undefined, flushMs));
   });
+}
+
+async function drainScrapes({ cluster, workers, clock }: ClusterContext): Promise<void> {
+  const endMs = clock.monotonicMs() + drainMs;
+  for (let leftMs = drainMs; leftMs > 0; leftMs = Math.floor(endMs - clock.monotonicMs())) {
+    const deadlineMs = Math.min(leftMs, drainScrapesCall.deadlineMs);
+    const results = await Promise.allSettled(workers.each(drainScrapesCall, undefined, deadlineMs));
+    const isWaiting = results.some((result) => result.status === 'fulfilled' && !result.value);
+    if (!isWaiting || isClusterEnding(cluster)) return;
+  }
+}
+
+/** Whether a node has left and all others are stopping. Writes then wait for nodes that are gone, not for one that hangs. */
+function isClusterEnding({ members, nodeId }: ClusterNode): boolean {
+  const others = members.all().filter(({ meta }) => meta.id !== nodeId);
+  const remaining = others.filter(({ state }) => state !== 'left');
+  return remaining.length < others.length && remaining.every(({ meta }) => meta.isStopping === true);
 }
 
 /**

@@ -21,7 +21,7 @@ import { peerHandlers } from '../peers/peer_handlers.ts';
 import { releaseOwnership } from '../peers/release_ownership.ts';
 import { type AlertingServices, wireAlerting } from './alerting.ts';
 import { wireCapacity } from './capacity.ts';
-import type { ClusterContext } from './context.ts';
+import type { ClusterContext, StopStep } from './context.ts';
 import { wireDashboards } from './dashboards.ts';
 import { type DiscoveryServices, wireDiscovery } from './discovery.ts';
 import { wireDisk } from './disk.ts';
@@ -38,6 +38,9 @@ import { exchangeSplits, followSplits } from './splits.ts';
 import { wireStatus } from './status.ts';
 import { type StorageServices, wireStorage } from './storage.ts';
 import { type TakeoverAccess, wireTakeover } from './takeover.ts';
+
+/** How long a stop waits for scrapes and notifications together. The other steps need the rest of its 30 s. */
+const inFlightMs = 21_500;
 
 export interface NodeServices extends DiscoveryServices, AlertingServices, StorageServices {
   readonly cluster: ClusterNode;
@@ -62,7 +65,7 @@ export function startServices(
   access?: TakeoverAccess,
 ): NodeServices {
   const { cluster, system, externalUrl, clock } = node;
-  const stopSteps: (() => void | Promise<void>)[] = [];
+  const stopSteps: StopStep[] = [];
   const link = new NodeLink(system, actorTransport(cluster), cluster.nodeId);
   const calls = createCalls(node);
   const context: ClusterContext = { ...node, link, calls, onStop: (step) => stopSteps.unshift(step) };
@@ -108,7 +111,8 @@ export function startServices(
   const status = wireStatus(context, alerting, takeover);
 
   const stop = async (): Promise<void> => {
-    for (const step of stopSteps) await step();
+    const budget = { inFlightMs };
+    for (const step of stopSteps) await step(budget);
   };
   const recovery = new ClusterRecovery(context);
   return {
