@@ -72,7 +72,7 @@ export interface JobAdmission {
   mayGrow(bytes: number, promisedBytes?: number): boolean;
   /** Whether `bytes` fit for a target whose series are stored already, as after a takeover or a restart. */
   mayResume(bytes: number): boolean;
-  /** Whether `bytes` fit for such a target's series cache. Scrapes work without the cache, so it stops at 92% of the limit. */
+  /** Whether `bytes` fit for a cache of stored series, or a template. Scrapes work without them, so they stop at 92% of the limit. */
   mayCache(bytes: number): boolean;
   /** Reports that a scrape was skipped, or a part of it refused. */
   refused(bodyBytes: number): void;

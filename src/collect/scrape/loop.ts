@@ -187,7 +187,7 @@ export class ScrapeLoop {
       this.#customBuckets = new CustomBucketsSink(hashSeed, config.alwaysScrapeClassicHistograms);
     }
     const isPlain = !config.convertClassicHistogramsToNhcb && !config.features.startTimeZeroSamples;
-    this.#template = isPlain ? new TemplateScrapes(this.metadata, this.#cache) : undefined;
+    this.#template = isPlain ? new TemplateScrapes(this.metadata, this.#cache, deps.memory) : undefined;
     this.#intervalLengths = deps.metrics.intervalLength.of(formatDuration(target.intervalMs));
     this.#headers = headersOf(this.#deps);
   }

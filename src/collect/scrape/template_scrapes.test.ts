@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../lib/base/index.ts';
+import { ExpositionTemplate } from './exposition/template.ts';
 import type { ScrapeResult } from './loop.ts';
 import { batchLines, clientOf, dropMetric, loopOver, scrapeConfig } from './testing/fixtures.ts';
 
@@ -87,4 +88,19 @@ test('a repeated exposition gives the same samples as a fresh parse, and ended s
     before = series;
     loop.release(result.batch);
   }
+});
+
+test('a template is built only once there is memory for the copies of the exposition', async (t) => {
+  const built = t.mock.method(ExpositionTemplate, 'of');
+  const body = `a{sql="${'x'.repeat(1_000)}"} 1\n`;
+  let freeBytes = 2 * body.length;
+  const memory = { mayGrow: () => true, mayCache: (bytes) => bytes <= freeBytes, isStored: () => true };
+  const loop = await loopOver('h:1', scrapeConfig(), { client: clientOf(Array(12).fill(body)), memory });
+  const templatesAfter = async (firstMs: number) => {
+    for (let i = 0; i < 6; i++) assert.equal((await loop.scrape(firstMs + i)).counts.kept, 1);
+    return built.mock.callCount();
+  };
+  assert.equal(await templatesAfter(1), 0);
+  freeBytes = 10 * body.length;
+  assert.equal(await templatesAfter(7), 1);
 });
