@@ -246,9 +246,12 @@ async function goBackAndForward(scene: Scene): Promise<void> {
   const since = await slowBurnSince();
   await upgrade(team.values(replicas));
   await untilRolledOut(replicas, 'prometheus');
-  assert.equal((await samplesOf('shop_batch')).length, 1);
+  // The Service has had no endpoint, and refuses connections until kube-proxy has seen that the pod is ready.
+  const source = await podUrl(`${statefulSet}-0`);
+  assert.equal((await samplesOf('shop_batch', Date.now(), source)).length, 1);
+  const incident = await samplesOf('shop_incident', Date.now(), source);
   assert.equal(
-    (await samplesOf('shop_incident')).flatMap(({ values }) => values).some(([, value]) => value === '1'),
+    incident.flatMap(({ values }) => values).some(([, value]) => value === '1'),
     false,
   );
   // Prometheus cannot restore `keep_firing_for`.
