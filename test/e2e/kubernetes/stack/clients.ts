@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
 import { pushedBody } from '../../../../src/formats/remote/testing/pushed_bodies.ts';
-import { request, samplesOf, serviceUrl } from './stack.ts';
+import { PrometheusStoppingError, request, samplesOf, serviceUrl } from './stack.ts';
 
 const pauseMs = 1_000;
 
@@ -35,12 +35,12 @@ export class Clients {
   async #repeat(work: () => Promise<void>): Promise<void> {
     for (; !this.#isStopped; await setTimeout(pauseMs))
       await work().catch((error: unknown) => {
-        if (error instanceof TypeError) this.#cutConnections++;
+        if (error instanceof TypeError || error instanceof PrometheusStoppingError) this.#cutConnections++;
         else this.#faults.push(`${new Date().toISOString()} ${error}`);
       });
   }
 
-  /** A Prometheus closes its port before it has left the Service, which refuses a few connections. */
+  /** A Prometheus stops serving before it has left the Service, so a few requests get its 503 or are refused. */
   async stopAndCheck(stoppedServers: number): Promise<void> {
     this.#isStopped = true;
     await this.#loops;

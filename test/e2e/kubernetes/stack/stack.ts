@@ -46,8 +46,13 @@ export const request = (url: string, init: RequestInit = {}): Promise<Response> 
     signal: AbortSignal.timeout(60_000),
   });
 
+/** The 503 of a Prometheus that is shutting down. Torchring never sends its header. */
+export class PrometheusStoppingError extends Error {}
+
 export async function api<T>(path: string, base: string = serviceUrl): Promise<T> {
   const response = await request(`${base}/api/v1/${path}`);
+  if (response.headers.get('x-prometheus-stopping') === 'true')
+    throw new PrometheusStoppingError(`${path}: Prometheus is stopping`);
   if (!response.ok) throw new Error(`${path}: ${response.status} ${await response.text()}`);
   return ((await response.json()) as { data: T }).data;
 }
