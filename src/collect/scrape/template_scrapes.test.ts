@@ -94,7 +94,11 @@ test('a template is built only once there is memory for the copies of the exposi
   const built = t.mock.method(ExpositionTemplate, 'of');
   const body = `a{sql="${'x'.repeat(1_000)}"} 1\n`;
   let freeBytes = 2 * body.length;
-  const memory = { mayGrow: () => true, mayCache: (bytes) => bytes <= freeBytes, isStored: () => true };
+  const memory = {
+    mayGrow: () => true,
+    mayCache: (bytes: number) => bytes <= freeBytes,
+    isStored: () => true,
+  };
   const loop = await loopOver('h:1', scrapeConfig(), { client: clientOf(Array(12).fill(body)), memory });
   const templatesAfter = async (firstMs: number) => {
     for (let i = 0; i < 6; i++) assert.equal((await loop.scrape(firstMs + i)).counts.kept, 1);
