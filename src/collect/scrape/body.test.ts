@@ -88,3 +88,15 @@ test('a body without a length gets one buffer of about its last size, and may ou
   assert.equal(received.length, 12_000);
   assert.ok(received.bytes.every((byte, at) => byte === Math.floor(at / 1000)));
 });
+
+test("every chunk is freed once it is copied, except one in Node's shared pool", () => {
+  const received = new ReceivedBody(new BodyRoom(), 0);
+  const pooled = Buffer.from('a 1\n');
+  const chunks = [1000, Buffer.poolSize, 64 * 1024].map((bytes) => new Uint8Array(bytes));
+  for (const chunk of [pooled, ...chunks]) received.take(chunk);
+  received.release();
+  assert.deepEqual(
+    [pooled, ...chunks].map(({ length }) => length),
+    [4, 0, 0, 0],
+  );
+});

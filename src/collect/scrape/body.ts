@@ -1,5 +1,6 @@
 /** Receives and decompresses a target's response, within the memory that its scrape was admitted with. */
 import { promisify } from 'node:util';
+import { isMarkedAsUntransferable } from 'node:worker_threads';
 import { gunzip, gunzipSync, zstdDecompress, zstdDecompressSync } from 'node:zlib';
 import { Gate, noteStreamed, type Ticket } from '../../lib/base/index.ts';
 import type { TakeChunk } from '../../lib/http/index.ts';
@@ -270,8 +271,8 @@ async function unpackInThreads({
   return decompressor.inThreads(bytes, { maxOutputLength: limit, chunkSize: limit + 1 });
 }
 
-/** Frees a buffer that is not shared. Buffers from Node's pool, recognized by their size, are left alone. */
+/** Frees a buffer, unless it is Node's shared pool. The size does not tell: a full chunk of a socket is as large as the pool. */
 function detach({ buffer }: Uint8Array): void {
-  const { byteLength } = buffer;
-  if (buffer instanceof ArrayBuffer && byteLength > 0 && byteLength !== Buffer.poolSize) buffer.transfer(0);
+  if (buffer instanceof ArrayBuffer && buffer.byteLength > 0 && !isMarkedAsUntransferable(buffer))
+    buffer.transfer(0);
 }
