@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type Clock, reclaimRoomFor, roomFor } from '../lib/base/index.ts';
 import { type MemoryUser, Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
-import { MemoryAccount } from './memory_account.ts';
+import { bodyMemory, MemoryAccount } from './memory_account.ts';
 import { defaultBudgets } from './memory_budgets.ts';
 import { ledgerTable } from './read_ledger.ts';
 
@@ -260,6 +260,89 @@ test('a full node collects rarely, but before its garbage has filled a margin', 
     most = Math.max(most, account.usedBytes);
   }
   assert.deepEqual([most, collections], [918, 10]);
+});
+
+test('the garbage of nine threads together leaves a full node below its limit', () => {
+  const clock = new VirtualClock();
+  const garbage = Array.from({ length: 9 }, () => 0);
+  const usedBytes = () => garbage.reduce((sum, bytes) => sum + bytes, 9_400);
+  const accounts = garbage.map(
+    (_, i) =>
+      new MemoryAccount(10_000, withoutTimers(clock), {
+        usedBytes,
+        threadBytes: () => garbage[i] ?? 0,
+        heapShare: () => 0,
+        bufferBytes: () => 0,
+        collect() {
+          garbage[i] = 0;
+          clock.advance(1_000);
+          return undefined;
+        },
+      }),
+  );
+  let most = 0;
+  for (let step = 0; step < 500; step++) {
+    for (const i of garbage.keys()) garbage[i] = (garbage[i] ?? 0) + 2;
+    most = Math.max(most, usedBytes());
+    clock.advance(20);
+    for (const account of accounts) account.reclaim();
+  }
+  assert.ok(most < 9_900, `${most}`);
+});
+
+/** Two threads of a node with a limit of 100 MiB. The first has just collected, which released its young generation of 4 MiB. */
+function afterCollection() {
+  const [clock, table] = [new VirtualClock(), ledgerTable(1)];
+  const process = { old: 85, young: 4 };
+  const memory = {
+    usedBytes: () => (process.old + process.young) * mebibyte,
+    threadBytes: () => 0,
+    heapShare: () => 0,
+    bufferBytes: () => 0,
+    collect: () => undefined,
+  };
+  const own = {
+    youngBytes: () => process.young * mebibyte,
+    collect() {
+      process.young = 0;
+      return undefined;
+    },
+  };
+  const [collector, other] = [{ ...memory, ...own }, memory].map(
+    (one, row) => new MemoryAccount(100 * mebibyte, clock, one, undefined, { table, row }),
+  ) as [MemoryAccount, MemoryAccount];
+  collector.reclaim();
+  return { collector, other, clock, process };
+}
+
+test('a released young generation is free only for the evaluation of a rule', () => {
+  const { other, process } = afterCollection();
+  assert.deepEqual([process.young, other.usedBytes / mebibyte], [0, 89]);
+  assert.deepEqual([fits(other, 'new alerts', 1), fits(other, 'rule', 5)], [false, true]);
+  process.old = 81;
+  assert.equal(fits(other, 'query', 1), false);
+});
+
+test('a young generation counts once while it grows back, and not at all if its thread stays idle', () => {
+  const { collector, other, clock, process } = afterCollection();
+  process.young = 1;
+  clock.advance(100);
+  assert.equal(other.usedBytes / mebibyte, 89);
+  // Further collections must not keep the expectation alive.
+  for (let i = 0; i < 14; i++) {
+    clock.advance(250);
+    collector.reclaim();
+  }
+  assert.equal(other.usedBytes / mebibyte, 85);
+});
+
+test('the bodies in flight fit into half of the free memory of a nearly full node, and always get some', () => {
+  const { account, refusedAt } = nodeWith();
+  const mebibytesAt = (used: number): number => {
+    refusedAt({ used });
+    return bodyMemory(account).size / mebibyte;
+  };
+  assert.deepEqual([20, 62, 88, 94, 101].map(mebibytesAt), [12.5, 10, 2, 1, 100 / 256]);
 });
 
 test('the garbage that a background collection has freed does not delay the next one', () => {

@@ -17,11 +17,13 @@ import {
   reclaimRoomFor,
   roomFor,
   type Timer,
+  youngBytes,
 } from '../lib/base/index.ts';
 import type { MemoryRefusal, MemoryUser } from '../lib/promql/index.ts';
 import { returnFreedMemory } from './allocator.ts';
 import { freeMemoryBytes } from './free_memory.ts';
 import { type LedgerRow, type LedgerTable, ledgerTable, ReadLedger } from './read_ledger.ts';
+import { YoungRegrowth } from './young_regrowth.ts';
 
 /** V8 ends a thread whose heap is full, even if the node has free memory. So reads are refused at these shares of the heap. */
 const heapShareMax = { queries: 0.7, essential: 0.85 } as const;
@@ -36,12 +38,11 @@ const keptForOthersBytesMax = 256 * 2 ** 20;
 /** After a forced collection of 50 ms, the next one waits 20 times as long, so that they take 5% of the thread's time. */
 const collectionSpacing = 20;
 /**
- * If the thread has grown by half a margin since the last collection, the next one does not wait. See memory_room.ts
- * for margins.
+ * The next collection does not wait if the thread has grown by a quarter of the node's free memory since the last one.
+ * Each thread's garbage lowers that allowance for all, so together they cannot use the memory up. The allowance stays
+ * between an eighth and half of a margin. See memory_room.ts for margins.
  */
-const garbageShare = 1 / 2;
-/** In the last margin, half a margin in each of two threads would take the node past its limit. */
-const lastMarginGarbageShare = 1 / 4;
+const garbageShare = { ofFree: 1 / 4, min: 1 / 8, max: 1 / 2 } as const;
 /**
  * A larger heap is collected in the background, because a full stop would block the thread for too long. The thread keeps
  * allocating meanwhile, so a node that is over 88% full accepts a longer stop.
@@ -67,12 +68,19 @@ const tidiedBytesMin = 256 * 2 ** 20;
 const lendableBytes = (use: MemoryUse): number =>
   2 * Math.max(0, Math.min(marginBytes(use.limitBytes), roomFor('essential', use)));
 
+function garbageAllowanceBytes({ limitBytes, usedBytes }: MemoryUse): number {
+  const [{ ofFree, min, max }, margin] = [garbageShare, marginBytes(limitBytes)];
+  return Math.max(min * margin, Math.min(max * margin, ofFree * (limitBytes - usedBytes)));
+}
+
 interface ProcessMemory {
   usedBytes(): number;
   /** This thread's memory outside the JavaScript heap. */
   bufferBytes(): number;
   /** This thread's heap and buffers, garbage included. */
   threadBytes(): number;
+  /** The resident part of this thread's young generation. */
+  youngBytes?(): number;
   /** How full this thread's JavaScript heap is, from 0 to 1. */
   heapShare(): number;
   /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
@@ -108,6 +116,7 @@ const processMemory: ProcessMemory = {
     const heap = getHeapStatistics();
     return heap.used_heap_size + heap.external_memory;
   },
+  youngBytes: () => youngBytes('physical_space_size'),
   heapShare() {
     const heap = getHeapStatistics();
     return heap.used_heap_size / heap.heap_size_limit;
@@ -151,9 +160,11 @@ interface Slack {
 }
 
 interface Reading {
-  /** Includes `queryBytes`. */
+  /** Includes `queryBytes` and `regrowthBytes`. */
   readonly usedBytes: number;
   readonly queryBytes: number;
+  /** Free at this moment, but about to be used again. See young_regrowth.ts. */
+  readonly regrowthBytes: number;
   readonly untilMs: number;
 }
 
@@ -166,9 +177,10 @@ export class MemoryAccount implements MemoryUse {
   #shared = { freeBytes: Number.POSITIVE_INFINITY, usedBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   readonly #clock: Clock;
   readonly #process: ProcessMemory;
+  readonly #regrowth: YoungRegrowth;
   /** The sizes when a query last asked for memory. `bufferBytes` includes freed buffers that were still resident. */
   #last = { usedBytes: 0, bufferBytes: 0 };
-  #reading: Reading = { usedBytes: 0, queryBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
+  #reading: Reading = { usedBytes: 0, queryBytes: 0, regrowthBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   #reclaimAgainMs = Number.NEGATIVE_INFINITY;
   /** `threadBytes` is the smallest size since the last forced collection. A background collection reaches it only later. */
   #collected = { threadBytes: 0, againMs: Number.NEGATIVE_INFINITY };
@@ -197,6 +209,7 @@ export class MemoryAccount implements MemoryUse {
         this.#collectAfterQueries(takenBytes);
       },
     });
+    this.#regrowth = new YoungRegrowth(this.ledger, clock, () => memory.youngBytes?.() ?? 0);
   }
 
   /** With `--memory.shared`, the limit is what the node uses plus what is free on the machine, if that is below the cap. */
@@ -287,8 +300,10 @@ export class MemoryAccount implements MemoryUse {
   }
 
   #refusalOfRule(bytes: number, work: MemoryClass): MemoryRefusal | undefined {
-    const { queryBytes } = this.#read();
-    const roomBytes = this.#room(work) - (this.ledger.pendingBytes - bytes);
+    const { queryBytes, regrowthBytes } = this.#read();
+    // A refused evaluation can delay a page, so it may also use the memory that the young generations have released.
+    const releasedBytes = work === 'essential' ? regrowthBytes : 0;
+    const roomBytes = this.#room(work) + releasedBytes - (this.ledger.pendingBytes - bytes);
     // One allocation may take at most half of the room. Its estimate leaves out garbage, and rules may fill the node up
     // to the last margin, so there is little reserve for an error.
     if (2 * bytes < roomBytes && this.#process.heapShare() <= heapShareMax.essential) return undefined;
@@ -308,15 +323,17 @@ export class MemoryAccount implements MemoryUse {
   }
 
   #read(): Reading {
-    const { queryBytes } = this.ledger;
+    this.#regrowth.update();
+    const { queryBytes, regrowthBytes } = this.ledger;
     const [residentBytes, { limitBytes }] = [this.#process.usedBytes(), this];
     // Vacated memory counts as free, or a node that has given shards away would stay full. Only new series can reuse it,
     // so it counts for no more than the memory that is really free.
     const freeBytes = Math.max(0, limitBytes - residentBytes);
-    const usedBytes = residentBytes - Math.min(this.slack.vacatedBytes(), residentBytes / 2, freeBytes);
+    const vacatedBytes = Math.min(this.slack.vacatedBytes(), residentBytes / 2, freeBytes);
+    const usedBytes = residentBytes + regrowthBytes - vacatedBytes;
     const roomBytes = roomFor('queries', { limitBytes, usedBytes });
     const untilMs = this.#clock.monotonicMs() + reuseMsOf(roomBytes, reuseMs.used);
-    this.#reading = { usedBytes, queryBytes: Math.min(queryBytes, usedBytes), untilMs };
+    this.#reading = { usedBytes, queryBytes: Math.min(queryBytes, usedBytes), regrowthBytes, untilMs };
     return this.#reading;
   }
 
@@ -345,10 +362,10 @@ export class MemoryAccount implements MemoryUse {
     const threadBytes = this.#process.threadBytes();
     this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
     const grownBytes = threadBytes - this.#collected.threadBytes;
-    const share = this.#room('essential') > 0 ? garbageShare : lastMarginGarbageShare;
-    const hasLittleGarbage = grownBytes < share * marginBytes(this.limitBytes);
-    if (startMs < this.#collected.againMs && hasLittleGarbage) return false;
+    const use = { limitBytes: this.limitBytes, usedBytes: this.#reading.usedBytes };
+    if (startMs < this.#collected.againMs && grownBytes < garbageAllowanceBytes(use)) return false;
     this.slack.dropCaches?.();
+    this.#regrowth.expect();
     const isBegun = this.#process.collect(this.#room('growth') <= 0) === 'begun';
     if (isBegun) this.#trimLater();
     else this.#trim();
@@ -363,7 +380,7 @@ export class MemoryAccount implements MemoryUse {
   #collectAfterQueries(takenBytes: number): void {
     this.#queryGarbageBytes += takenBytes;
     const { limitBytes } = this;
-    if (takenBytes > 0 || this.#queryGarbageBytes < garbageShare * marginBytes(limitBytes)) return;
+    if (takenBytes > 0 || this.#queryGarbageBytes < garbageShare.max * marginBytes(limitBytes)) return;
     this.#queryGarbageBytes = 0;
     if (this.#read().usedBytes <= limitBytes / 2) return;
     this.#process.collectLater?.();
@@ -399,10 +416,10 @@ export class MemoryAccount implements MemoryUse {
 }
 
 /**
- * Shares of the memory limit. Bodies in flight always get 1/64, so that a full node still stores samples. They never get more
+ * Shares of the memory limit. Bodies in flight always get 1/256, so that a full node still stores samples. They never get more
  * than 1/8, because further bodies would only wait for CPU time. A single body may take 1/4.
  */
-const bodyShare = { min: 1 / 64, max: 1 / 8, ofOne: 1 / 4 } as const;
+const bodyShare = { min: 1 / 256, max: 1 / 8, ofOne: 1 / 4 } as const;
 /** A body takes about three times its size while it is decompressed and decoded. */
 const bodyCopies = 3;
 
@@ -417,8 +434,10 @@ export function bodyMemory(
     bodyBytesMax: Math.floor(account.capBytes * ofOne),
     get size(): number {
       const { limitBytes } = account;
-      const bytes = Math.max(min * limitBytes, reclaimRoomFor('series', account) / bodyCopies);
-      return Math.min(max * limitBytes, bytes / threads);
+      const seriesRoomBytes = reclaimRoomFor('series', account);
+      // Where new series have little room left, bodies may take half of all free memory. Garbage needs the other half.
+      const roomBytes = Math.max(seriesRoomBytes, (limitBytes - account.usedBytes) / 2);
+      return Math.min(max * limitBytes, Math.max(min * limitBytes, roomBytes / bodyCopies) / threads);
     },
   };
 }

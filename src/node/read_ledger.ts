@@ -1,11 +1,14 @@
-/** What the reads of all threads have reserved. Each thread writes its own row of a shared table, and reads all rows. */
+/**
+ * What the reads of all threads have reserved, and what their young generations are about to take back. Each thread writes
+ * its own row of a shared table, and reads all rows.
+ */
 import { type Clock, repeat, type Timer } from '../lib/base/index.ts';
 
 export type LedgerTable = Int32Array<SharedArrayBuffer>;
 
 /** Sizes are stored in KiB. */
-const columns = { pending: 0, queries: 1, isRuleWaiting: 2 } as const;
-const rowLength = 3;
+const columns = { pending: 0, queries: 1, isRuleWaiting: 2, regrowth: 3 } as const;
+const rowLength = 4;
 
 /** Row 0 belongs to the control thread, and the others to the workers. */
 export const ledgerTable = (workers: number): LedgerTable =>
@@ -67,6 +70,15 @@ export class ReadLedger {
   /** Whether a rule in any thread was refused memory that queries hold, in the last seconds. */
   get isRuleWaiting(): boolean {
     return this.#sum(columns.isRuleWaiting) > 0;
+  }
+
+  /** The memory that forced collections have just released, and that the threads will use again. See young_regrowth.ts. */
+  get regrowthBytes(): number {
+    return 1024 * this.#sum(columns.regrowth);
+  }
+
+  setRegrowth(bytes: number): void {
+    this.#store(columns.regrowth, Math.round(bytes / 1024));
   }
 
   addPending(bytes: number): void {

@@ -44,7 +44,7 @@ export {
   sharedLogLevel,
   silentLogger,
 } from './log.ts';
-export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall } from './memory.ts';
+export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall, youngBytes } from './memory.ts';
 export {
   Counter,
   collectProcessMetrics,

@@ -64,9 +64,10 @@ function oldBytes(size: 'space_size' | 'space_used_size'): number {
   return spaces.reduce((sum, space) => sum + (space.space_name === 'new_space' ? 0 : space[size]), 0);
 }
 
-function youngBytes(): number {
+/** `space_size` counts all pages of this thread's young generation, and `physical_space_size` only the resident ones. */
+export function youngBytes(size: 'space_size' | 'physical_space_size'): number {
   const spaces = process.getBuiltinModule('node:v8').getHeapSpaceStatistics();
-  return spaces.find((space) => space.space_name === 'new_space')?.space_size ?? 0;
+  return spaces.find((space) => space.space_name === 'new_space')?.[size] ?? 0;
 }
 
 /** Keeps this thread's heap small. Returns a function that stops it. */
@@ -77,7 +78,7 @@ export function keepHeapSmall(clock: Clock): () => void {
     heldBytes: () => oldBytes('space_size'),
     beginCollection,
     shrink: shrinkHeap,
-    youngBytes,
+    youngBytes: () => youngBytes('space_size'),
     cpuMs: () => {
       const { user, system } = process.threadCpuUsage();
       return (user + system) / 1000;
