@@ -1,5 +1,5 @@
 /** Wires the workers' reports about their disks to the cluster, and stores and sends the samples in flight at shutdown. */
-import { drainScrapesCall, flushRemoteWriteCall } from '../../actors/index.ts';
+import { flushRemoteWriteCall } from '../../actors/index.ts';
 import { type ClusterNode, diskMarkKey, markDisk } from '../../cluster/index.ts';
 import { type Clock, CodedError, repeat } from '../../lib/base/index.ts';
 import { gapId, withGap } from '../../lib/model/index.ts';
@@ -13,13 +13,12 @@ import {
   writableCall,
 } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
+import { drainScrapes } from './drain.ts';
 
 /** The limit for all nodes together, so each node of a large cluster writes its mark less often. */
 const marksPerMinuteMax = 10;
 /** The next owner continues from the stored position, so flushing only spares the receiver some repeats. */
 const clusterFlushMs = 2_000;
-/** Nobody sends a scrape again, so the wait must outlast the failover of an owner or follower that hangs. */
-const drainMs = 18_000;
 
 /** Wired last: storing a scrape needs the other services, so the drain is the first step of a shutdown. */
 export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
@@ -61,23 +60,6 @@ export function wireDisk(context: ClusterContext, gaps: GapKeeper): void {
     if (workers.isComplete && syncs.every(({ status }) => status === 'fulfilled')) context.onSynced?.();
     await Promise.allSettled(workers.each(flushRemoteWriteCall, undefined, flushMs));
   });
-}
-
-async function drainScrapes({ cluster, workers, clock }: ClusterContext): Promise<void> {
-  const endMs = clock.monotonicMs() + drainMs;
-  for (let leftMs = drainMs; leftMs > 0; leftMs = Math.floor(endMs - clock.monotonicMs())) {
-    const deadlineMs = Math.min(leftMs, drainScrapesCall.deadlineMs);
-    const results = await Promise.allSettled(workers.each(drainScrapesCall, undefined, deadlineMs));
-    const isWaiting = results.some((result) => result.status === 'fulfilled' && !result.value);
-    if (!isWaiting || isClusterEnding(cluster)) return;
-  }
-}
-
-/** Whether a node has left and all others are stopping. Writes then wait for nodes that are gone, not for one that hangs. */
-function isClusterEnding({ members, nodeId }: ClusterNode): boolean {
-  const others = members.all().filter(({ meta }) => meta.id !== nodeId);
-  const remaining = others.filter(({ state }) => state !== 'left');
-  return remaining.length < others.length && remaining.every(({ meta }) => meta.isStopping === true);
 }
 
 /**
