@@ -16,7 +16,7 @@ const agreeingMax = 1024;
  * Building a template can allocate four times the size of the body, if its lines have little in common: twice in a growing
  * buffer, once for the template itself, and once to compact the series cache.
  */
-const bodyCopies = 4;
+const buildBytesPerBodyByte = 4;
 
 export class TemplateScrapes {
   readonly #lines: KnownLines;
@@ -52,7 +52,7 @@ export class TemplateScrapes {
   note(body: Uint8Array, isRepeated: boolean): void {
     this.#agreeing = isRepeated ? this.#agreeing + 1 : 0;
     if (this.#agreeing < this.#agreeingWanted || body.length > templateBytesMax) return;
-    if (this.#memory?.mayCache(bodyCopies * body.length) === false) return;
+    if (this.#memory?.mayCache(buildBytesPerBodyByte * body.length) === false) return;
     this.#series.begin();
     this.#exposition = ExpositionTemplate.of(body, this.#lines, this.#series);
     // An exposition that cannot be cached now probably cannot be next time either.
