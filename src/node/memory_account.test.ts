@@ -188,6 +188,18 @@ test('memory is collected and returned when large queries pause, and never by a 
   assert.deepEqual([a.usedBytes, process.calls.length], [95 * mebibyte, 2]);
 });
 
+test('discarded memory is collected once it adds up, unless the node is at most half full', () => {
+  const { a, clock, process } = workers();
+  const callsAfter = (...mebibytes: number[]): string[] => {
+    for (const one of mebibytes) a.discard(one * mebibyte);
+    clock.advance(5_000);
+    return process.calls.splice(0);
+  };
+  assert.deepEqual([callsAfter(1), callsAfter(1, 5, 5), callsAfter(1)], [[], ['collect', 'trim'], []]);
+  process.used = 50;
+  assert.deepEqual(callsAfter(10), []);
+});
+
 test('where freed buffers can be trimmed, queries get only the room that the trim makes', () => {
   const { a, process } = workers();
   Object.assign(process, { used: 83, buffers: 20 });

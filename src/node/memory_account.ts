@@ -186,6 +186,9 @@ export class MemoryAccount implements MemoryUse {
   #collected = { threadBytes: 0, againMs: Number.NEGATIVE_INFINITY };
   /** What this thread's queries have taken since their garbage was last collected. */
   #queryGarbageBytes = 0;
+  /** What `discard` has been told since the last such collection. */
+  #discardedBytes = 0;
+  #discardTimer: Timer | undefined;
   #trimTimer: Timer | undefined;
   #watchTimer: Timer | undefined;
   #watchUntilMs = Number.NEGATIVE_INFINITY;
@@ -376,15 +379,33 @@ export class MemoryAccount implements MemoryUse {
     return !isBegun;
   }
 
-  /** When the queries of a node that is over half full pause for a second, their garbage is collected. V8 could wait for minutes. */
+  /** The garbage of queries is collected when they pause for a second. */
   #collectAfterQueries(takenBytes: number): void {
     this.#queryGarbageBytes += takenBytes;
+    if (takenBytes === 0) this.#queryGarbageBytes = this.#collectKnown(this.#queryGarbageBytes);
+  }
+
+  /** Collects after a delay, because a collection that is already running may not free what is discarded now. */
+  discard(bytes: number): void {
+    this.#discardedBytes += bytes;
+    this.#discardTimer ??= this.#clock.after(backgroundCollectionMs, () => {
+      this.#discardTimer = undefined;
+      this.#discardedBytes = this.#collectKnown(this.#discardedBytes);
+    });
+  }
+
+  /**
+   * On a node that is over half full, collects garbage of at least half a margin. V8 could wait for minutes. Returns the
+   * bytes that count towards the next collection.
+   */
+  #collectKnown(garbageBytes: number): number {
     const { limitBytes } = this;
-    if (takenBytes > 0 || this.#queryGarbageBytes < garbageShare.max * marginBytes(limitBytes)) return;
-    this.#queryGarbageBytes = 0;
-    if (this.#read().usedBytes <= limitBytes / 2) return;
-    this.#process.collectLater?.();
-    this.#trimLater();
+    if (garbageBytes < garbageShare.max * marginBytes(limitBytes)) return garbageBytes;
+    if (this.#read().usedBytes > limitBytes / 2) {
+      this.#process.collectLater?.();
+      this.#trimLater();
+    }
+    return 0;
   }
 
   /**

@@ -25,7 +25,7 @@ export interface AssignedTarget {
 type Added = TargetsUpdate['added'][number];
 
 /** The memory of a small target once it has been scraped: its actor, caches, connection and series. */
-const targetBytes = 32 * 1024;
+export const targetBytes: number = 32 * 1024;
 
 /** While so many scrapes wait, and so many targets are still to be scraped once, further targets would only join the queue. */
 const backlogMax = 500;

@@ -40,7 +40,7 @@ import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { lagMaxMs } from '../../storage/tsdb/index.ts';
 import { sharedHostOf } from '../discovery/target_names.ts';
 import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messages.ts';
-import { AssignedTargets, type TargetKey } from './assigned_targets.ts';
+import { AssignedTargets, type TargetKey, targetBytes } from './assigned_targets.ts';
 import { type DetourReport, detourReport } from './detour_report.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 import { type FetchDeps, PeerFetches } from './peer_fetches.ts';
@@ -518,6 +518,7 @@ export class ScrapeManager {
   #stopped(job: Job, key: TargetKey, running: RunningTarget): void {
     this.#retired.delete(running);
     if (running.loop === undefined) job.assigned.unscraped--;
+    else this.#deps.scrapeMemory?.use.discard?.(targetBytes);
     running.pool.actors--;
     this.#closeIfUnused(running.pool);
     if (job.running.get(key) !== running || this.#drain.isDraining) return;

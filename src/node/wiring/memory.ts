@@ -1,11 +1,21 @@
 /** Reports the node's memory account: to the status, and to the owners of the shards that this node follows. */
-import { Gauge, type Problem, Problems, reclaimRoomFor, repeat, roomFor } from '../../lib/base/index.ts';
+import {
+  Gauge,
+  marginBytes,
+  type Problem,
+  Problems,
+  reclaimRoomFor,
+  repeat,
+  roomFor,
+} from '../../lib/base/index.ts';
 import type { MemoryAccount } from '../memory_account.ts';
 import type { ClusterContext } from './context.ts';
 
 const intervalMs = 500;
 /** A garbage collection often ends the pressure for a moment, so the owners keep rationing for this long. */
 const calmMs = 10_000;
+/** With so many margins free, which is 68% of the limit, the pressure is really over, and rationing ends at once. */
+const relievedMargins = 8;
 const logIntervalMs = 60_000;
 
 export function wireMemory({ memory, cluster, workers, clock, log, registry, onStop }: ClusterContext): void {
@@ -27,7 +37,9 @@ export function wireMemory({ memory, cluster, workers, clock, log, registry, onS
     // Gossip takes seconds, so the owners are told at 84%, before this node rations its own series at 88%.
     // The memory that queries hold does not count here, so no query makes an owner refuse a series.
     const isLow = reclaimRoomFor('queries', memory) <= 0;
+    const { limitBytes, usedBytes } = memory;
     if (isLow) lowUntilMs = nowMs + calmMs;
+    else if (limitBytes - usedBytes >= relievedMargins * marginBytes(limitBytes)) lowUntilMs = nowMs;
     if (isLow && nowMs >= logAgainMs) {
       logAgainMs = nowMs + logIntervalMs;
       log.warn({}, problemOf(memory).message);

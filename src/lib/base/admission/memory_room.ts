@@ -11,6 +11,8 @@ export interface MemoryUse {
   readonly lentBytes?: number;
   /** If the node is nearly full, empties this thread's caches and collects its garbage. */
   reclaim?(): void;
+  /** Reports that so many bytes of long-lived objects, such as removed targets, have become garbage. */
+  discard?(bytes: number): void;
 }
 
 /**
