@@ -70,7 +70,12 @@ class World {
     },
     isConfigPartial: true,
   } as unknown as Staleness;
-  readonly use = { limitBytes: 1e9, usedBytes: 0 };
+  readonly discarded: number[] = [];
+  readonly use = {
+    limitBytes: 1e9,
+    usedBytes: 0,
+    discard: (bytes: number) => void this.discarded.push(bytes),
+  };
   readonly bodies = { size: 1e8, bodyBytesMax: 1e8 };
   readonly manager = new ScrapeManager(this.view, this.#hosted, this.router, {
     system: this.world.system,
@@ -267,6 +272,15 @@ test('the list of targets counts as complete only for synced shards and jobs', a
   assert.equal(hasAllTargets('j', 1), false);
   world.manager.synced({ shards: [1], completeJobs: new Set(['j']) });
   assert.deepEqual([hasAllTargets('j', 1), hasAllTargets('unread', 1)], [true, false]);
+});
+
+test('the memory of a removed target is reported as garbage, if it was ever scraped', async () => {
+  const world = await new World().begin('t:1', 't:2');
+  await world.run(intervalMs * 2);
+  world.assign(['t:1', 't:3']);
+  world.assign(['t:1']);
+  await world.run(intervalMs);
+  assert.deepEqual(world.discarded, [32 * 1024]);
 });
 
 test('no job counts as removed before the first configuration', () => {

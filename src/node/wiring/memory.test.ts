@@ -35,4 +35,9 @@ test('the status shows memory_pressure for as long as the owners are told to rat
   memory.usedBytes = 760;
   assert.deepEqual(await after(8), [true, ['memory_pressure']]);
   assert.deepEqual(await after(3), [false, []]);
+  memory.usedBytes = 850;
+  assert.deepEqual(await after(1), [true, ['memory_pressure']]);
+  // The cause is gone.
+  memory.usedBytes = 680;
+  assert.deepEqual(await after(1), [false, []]);
 });
