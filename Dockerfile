@@ -1,5 +1,5 @@
 # One image for every node. The stages are separate so that a change to the server repeats neither the install nor the UI build.
-FROM node:24-bookworm-slim AS dependencies
+FROM node:26-bookworm-slim AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
 COPY build/rocksdb ./build/rocksdb

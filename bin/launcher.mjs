@@ -1,5 +1,5 @@
 /**
- * Finds Node 24 or newer (the running one, or the copy installed as an optional dependency) and the flags to run it with.
+ * Finds Node 26 or newer (the running one, or the copy installed as an optional dependency) and the flags to run it with.
  * Plain JavaScript that Node 20 can read.
  */
 import { createRequire } from 'node:module';
@@ -12,7 +12,7 @@ import { cgroupCores, cgroupMemoryBytes } from './cgroup_limits.mjs';
  */
 export const files = process.getBuiltinModule?.('node:fs') ?? (await import('node:fs'));
 
-const nodeMajorMin = 24;
+const nodeMajorMin = 26;
 
 /** The node validates its flags itself. */
 function flagValue(words, name) {

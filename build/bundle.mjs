@@ -38,7 +38,7 @@ async function bundle(name) {
     platform: 'node',
     // Without esbuild's `module` condition, a library resolves to the files that Node.js would run.
     conditions: [],
-    target: 'node24',
+    target: 'node26',
     legalComments: 'external',
     sourcemap: true,
     sourcesContent: false,

@@ -47,7 +47,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       # For .ci/services.
       - uses: mamba-org/setup-micromamba@v2
         with:

@@ -34,7 +34,7 @@ jobs:
           - fuzz-http
     runs-on: ubuntu-latest
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     timeout-minutes: 180
     steps:
@@ -48,7 +48,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm test -- --suite integration
       - run: npm test -- --suite packages

@@ -18,7 +18,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       # Builds the archive and the .deb, and tries them in containers.
       - run: npm test -- --suite packages
@@ -35,7 +35,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - uses: azure/setup-helm@v5
       - uses: docker/setup-qemu-action@v4
       - uses: docker/setup-buildx-action@v4

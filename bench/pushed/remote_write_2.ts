@@ -81,7 +81,7 @@ function samplesOf(body: Uint8Array): number {
   const reader = new ProtoReader(uncompressBody(body, 2 ** 28));
   const [seriesTag, sampleTag, histogramTag] = [0x2a, 0x12, 0x1a];
   let samples = 0;
-  for (let seriesEnd = 0; reader.at < reader.length; ) {
+  for (let seriesEnd = 0; reader.at < reader.length;) {
     const tag = reader.tag(reader.length);
     if (tag === sampleTag || tag === histogramTag) samples++;
     if (tag === seriesTag && reader.at > seriesEnd) seriesEnd = reader.window(reader.length);

@@ -187,7 +187,7 @@ export function generateIncident(
 ): Incident {
   const random = seededRandom(seed);
   const families: Family[] = [];
-  for (let count = 0; count < seriesMin; ) {
+  for (let count = 0; count < seriesMin;) {
     const family = familyOf(families.length, random);
     families.push(family);
     count += pods * family.kinds.length * (family.shape === 'histogram' ? 2 + buckets.length : 1);

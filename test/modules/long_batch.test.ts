@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import test from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Registry } from '@prometheus-io/client';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { singleEntry } from '../../src/cluster/index.ts';
 import { loopOver, scrapeConfig } from '../../src/collect/scrape/testing/fixtures.ts';
 import { Pace, seededRandom, silentLogger, systemClock } from '../../src/lib/base/index.ts';
@@ -38,14 +38,14 @@ function batchOf(series: readonly Labels[], refs: readonly number[], known: bool
 const linesOf = ({ series, refs, timestamps, values }: WriteBatch): string[] =>
   Array.from(refs, (ref, i) => `${series.at(ref)} @${timestamps[i]} ${values[i]}`);
 
-test('the pieces together are the batch, and each exemplar comes with or behind its series', () => {
+test('the pieces together are the batch, and each exemplar comes with or behind its series', async () => {
   const seriesCount = 20_000;
   const series = Array.from({ length: seriesCount }, (_, i) => labelsOf(i));
   const runs = fc.array(fc.tuple(fc.nat(seriesCount - 1), fc.integer({ min: 1, max: 9_000 })), {
     minLength: 1,
     maxLength: 6,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(runs, fc.array(fc.nat(seriesCount - 1)), fc.boolean(), (picks, exemplarRefs, known) => {
       const refs = picks.flatMap(([first, length]) =>
         Array.from({ length: Math.min(length, seriesCount - first) }, (_, i) => first + i),

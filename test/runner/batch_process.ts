@@ -11,7 +11,7 @@ import type { TestEvent } from 'node:test/reporters';
 import { setImmediate as turn } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { descendantsOf, killIfRunning } from './descendants.ts';
 
 const reasonLengthMax = 2_000;

@@ -28,7 +28,7 @@ const backgroundPriority = 5;
 const outputShownMax = 2_000;
 
 export async function runBatch(files: readonly string[], options: BatchOptions): Promise<void> {
-  for (let done = 0; done < files.length; ) done += await runProcess(files.slice(done), options);
+  for (let done = 0; done < files.length;) done += await runProcess(files.slice(done), options);
 }
 
 /** Resolves with the number of files that have a result. */

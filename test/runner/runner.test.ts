@@ -191,8 +191,8 @@ test('a skip fails the run only with --no-skips', () => {
 });
 
 test('a property test draws the same cases in every run, and others with --fresh-seeds', () => {
-  const body = `import fc from '${import.meta.resolve('fast-check')}';
-    test('drew ' + fc.sample(fc.uuid(), 3), () => {});`;
+  const body = `import * as fc from '${import.meta.resolve('fast-check')}';
+    test('drew ' + await fc.sample(fc.uuid(), { numRuns: 3 }), () => {});`;
   const drawn = ({ stdout }: { stdout: string }) => /drew \S+/.exec(stdout)?.[0] ?? assert.fail(stdout);
   const usual = drawn(run([body]));
   assert.equal(drawn(run([body])), usual);

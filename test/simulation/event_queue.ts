@@ -25,7 +25,7 @@ export class EventQueue {
   after(delayMs: number, run: () => void): void {
     const heap = this.#heap;
     heap.push({ atMs: this.#nowMs + Math.max(0, delayMs), order: this.#order++, run });
-    for (let at = heap.length - 1; at > 0; ) {
+    for (let at = heap.length - 1; at > 0;) {
       const parent = (at - 1) >> 1;
       if (!this.#swapIfBefore(at, parent)) break;
       at = parent;
@@ -40,7 +40,7 @@ export class EventQueue {
     if (first === undefined || last === undefined) return false;
     if (heap.length > 0) {
       heap[0] = last;
-      for (let at = 0; ; ) {
+      for (let at = 0; ;) {
         let child = 2 * at + 1;
         const [left, right] = [heap[child], heap[child + 1]];
         if (left === undefined) break;

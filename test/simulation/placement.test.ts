@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ControlState } from '../../src/cluster/control/control_state.ts';
 import { factsOfId } from '../../src/cluster/control/members.ts';
 import { singleEntry } from '../../src/cluster/ring/shard_table.ts';
@@ -163,9 +163,9 @@ const steps = fc.oneof(
   { weight: 5, arbitrary: fc.tuple(fc.constant('ask' as const), node, fc.constantFrom(1, 10, 60, 1_500)) },
 );
 
-test('no aggregation sees a series twice while placement rules change and nodes hear of it late', () => {
+test('no aggregation sees a series twice while placement rules change and nodes hear of it late', async () => {
   let pushed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(steps, { minLength: 60, maxLength: 120 }), (all) => {
       const world = new World();
       for (const [what, first, second] of all) {

@@ -2,7 +2,7 @@
  * The storage part of the simulation: random histories of a shard, on a disk that fails and loses power, against plain
  * maps. Runs go in groups, each from its own seed, so that a failure of one is found again without those before it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { errorText } from '../../src/lib/base/index.ts';
 import { MemoryDisk } from '../../src/storage/tsdb/testing/memory_engine.ts';
 import { openModelStore } from '../../src/storage/tsdb/testing/model_store.ts';
@@ -31,7 +31,7 @@ export async function simulateStorage({ runs, firstSeed, path, print }: StorageS
   for (let seed = firstSeed; passed + failed < runs; seed++) {
     const numRuns = Math.min(groupRuns, runs - passed - failed);
     const settings = path === undefined ? { seed, numRuns } : { seed, numRuns, path, endOnFailure: true };
-    const result = await fc.check(fc.asyncProperty(scenario, runOne), settings);
+    const result = await outcomeOf(settings);
     if (!result.failed) {
       passed += numRuns;
       continue;
@@ -47,6 +47,14 @@ export async function simulateStorage({ runs, firstSeed, path, print }: StorageS
     if (path !== undefined) break;
   }
   return { passed, failed };
+}
+
+/** Runs a group. Without its default plugins, `fc.assert` does not throw at a failure. */
+async function outcomeOf(settings: fc.Parameters<[Scenario]>): Promise<fc.RunDetails<[Scenario]>> {
+  const outcome = Promise.withResolvers<fc.RunDetails<[Scenario]>>();
+  const plugins = [() => ({ onAllRunsComplete: outcome.resolve })];
+  await fc.assert(fc.property(scenario, runOne), { ...settings, noDefaultPlugins: true, plugins });
+  return outcome.promise;
 }
 
 async function runOne(one: Scenario): Promise<void> {

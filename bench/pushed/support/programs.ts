@@ -85,7 +85,7 @@ export class Program {
   }
 
   async untilIdle(): Promise<void> {
-    for (const endMs = performance.now() + idle.deadlineMs; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + idle.deadlineMs; performance.now() < endMs;) {
       const beforeMs = this.cpuMs();
       await sleep(idle.checkMs);
       if (this.cpuMs() - beforeMs < idle.cpuMs * this.servers.length) return;

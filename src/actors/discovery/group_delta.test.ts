@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { GroupMessage } from '../worker/messages.ts';
 import { DeltaReceiver, deltaPage } from './group_delta.ts';
 
@@ -10,7 +10,7 @@ const groups: GroupMessage[] = Array.from({ length: 30 }, (_, i) => ({
   targets: Array.from({ length: i * 10 }, () => []),
 }));
 
-test('pages rebuild any sequence of lists, and carry only the new groups', () => {
+test('pages rebuild any sequence of lists, and carry only the new groups', async () => {
   const property = fc.property(
     fc.array(fc.oneof(fc.subarray(groups), fc.array(fc.constantFrom(...groups)))),
     (lists) => {
@@ -28,7 +28,7 @@ test('pages rebuild any sequence of lists, and carry only the new groups', () =>
       }
     },
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('a receiver without the base yields no list', () => {

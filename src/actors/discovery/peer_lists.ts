@@ -75,7 +75,7 @@ export class PeerLists {
 
   async #fetchFrom(nodeId: string, key: string, goesOn: () => boolean): Promise<unknown[] | undefined> {
     const list: unknown[] = [];
-    for (let transfer = 0; goesOn(); ) {
+    for (let transfer = 0; goesOn();) {
       const page = await this.#deps.calls.node(nodeId, pageCall, { key, transfer, offset: list.length });
       if (page === null) break;
       for (const item of page.items) list.push(item);

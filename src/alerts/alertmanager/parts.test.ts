@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from '../../lib/model/index.ts';
 import { mergeAlerts, type StoredAlert } from './alert.ts';
 import type { Receiver, TimeInterval } from './config.ts';
@@ -38,8 +38,8 @@ test('fingerprints are those of prometheus/common', () => {
   assert.equal(fingerprint(labels({ alertname: 'A', id: 'é', job: 'x' })), '39d402fe171407b9');
 });
 
-test('fingerprints agree with plain 64-bit arithmetic', () => {
-  fc.assert(
+test('fingerprints agree with plain 64-bit arithmetic', async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string({ minLength: 1 }), fc.string({ unit: 'grapheme' })), (record) => {
       const set = labels(record);
       let hash = 0xcbf29ce484222325n;
@@ -380,7 +380,7 @@ test('a posted alert without an end must start before its resolve_timeout', () =
   assert.deepEqual(errorsOf(1e12 + 300_001), ['start time must be before end time']);
 });
 
-test('the notification log: same records, same state, whatever was snapshotted between', () => {
+test('the notification log: same records, same state, whatever was snapshotted between', async () => {
   const key = fc.constantFrom('k1', 'k2', 'k3');
   const record: fc.Arbitrary<NotificationRecord> = fc.oneof(
     fc.record({ key, createdAtMs: fc.nat(1e9) }).map(({ key: id, createdAtMs }) => ({
@@ -409,7 +409,7 @@ test('the notification log: same records, same state, whatever was snapshotted b
       entry: ok ? { ...entry(['a'], [], atMs), groupKey: id, expiresAtMs: atMs + 1000 } : undefined,
     })),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record), fc.nat(), (records, cut) => {
       const straight = new NotificationLog();
       let moved = new NotificationLog();

@@ -51,7 +51,7 @@ function inDependencyOrder(all: readonly ReplayedRule[]): ReplayedRule[] {
     ]),
   );
   const ordered = new Set<ReplayedRule>();
-  for (let before = -1; before < ordered.size; ) {
+  for (let before = -1; before < ordered.size;) {
     before = ordered.size;
     for (const [rule, read] of inputs) if (read.every((input) => ordered.has(input))) ordered.add(rule);
   }

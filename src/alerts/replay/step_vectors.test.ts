@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from '../../lib/model/index.ts';
 import { stepVectors } from './step_vectors.ts';
 
 const steps = Array.from({ length: 20 }, (_, step) => step);
 
-test('only steady steps with unchanged series are skipped, and the others keep their values', () => {
+test('only steady steps with unchanged series are skipped, and the others keep their values', async () => {
   const someSteps = fc.array(fc.nat(steps.length - 1), { maxLength: 5 });
   let skipped = 0;
   const property = fc.property(fc.array(someSteps, { maxLength: 3 }), someSteps, (gaps, unsteady) => {
@@ -35,6 +35,6 @@ test('only steady steps with unchanged series are skipped, and the others keep t
     }
     assert.equal(step, steps.length);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
   assert.ok(skipped > 0);
 });

@@ -59,7 +59,7 @@ export function* stepVectors(
       continue;
     }
     const vector: VectorSample[] = [];
-    for (let index = first[step] as number; index >= 0; ) {
+    for (let index = first[step] as number; index >= 0;) {
       const { labels, timestamps, values, histograms } = series[index] as SeriesColumns;
       const at = (cursors[index] as number) + skipped;
       const following = next[index] as number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodedError, Registry } from '../../lib/base/index.ts';
 import { Labels, Matcher, MatchType } from '../../lib/model/index.ts';
 import {
@@ -66,7 +66,7 @@ class Scene extends RuleWorld {
     resultAt: (seconds: number) => VectorSample[] | QueryResponse,
   ): Promise<string[]> {
     const changes = [];
-    for (let slotMs = 0, state = 'inactive'; ; ) {
+    for (let slotMs = 0, state = 'inactive'; ;) {
       const timeMs = Math.min(slotMs, group.nextRetryMs);
       if (timeMs > untilSeconds * 1000) return changes;
       this.nowMs = timeMs;
@@ -201,7 +201,7 @@ test('any pattern of incomplete results delays firing and resolving by five minu
       maxLength: 4,
     }),
   });
-  const check = fc.asyncProperty(cases, async ({ interval, forSeconds, keepSeconds, isSkipped, periods }) => {
+  const check = fc.property(cases, async ({ interval, forSeconds, keepSeconds, isSkipped, periods }) => {
     const lacksData = periods.flatMap(([whole, partial]) => [
       ...Array(whole).fill(false),
       ...Array(partial).fill(true),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { groupOffsetMs, groupSchedule, nextSlot, slotBefore } from './schedule.ts';
 
-test('slots are interval apart, at the offset hashed from file and name, and never in the future', () => {
-  fc.assert(
+test('slots are interval apart, at the offset hashed from file and name, and never in the future', async () => {
+  await fc.assert(
     fc.property(
       fc.string(),
       fc.integer({ min: 1, max: 3_600_000 }),

@@ -45,7 +45,7 @@ async function hasSameBlocks(
 ): Promise<boolean> {
   const all = client.read({ shard, shards, fromMs, toMs });
   async function* take(samples: number): AsyncGenerator<SeriesColumns> {
-    for (let left = samples; left > 0; ) {
+    for (let left = samples; left > 0;) {
       const { done, value } = await all.next();
       if (done === true) return;
       left -= value.timestamps.length;

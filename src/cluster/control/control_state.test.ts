@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
 import { emptyTable, singleEntry } from '../ring/shard_table.ts';
 import { computeTable, type RingMember } from '../ring/table.ts';
@@ -92,8 +92,8 @@ const ids = (...members: string[]): MemberFacts[] => members.map(factsOfId);
 const present = (...members: string[]): RingMember[] =>
   members.map((id) => ({ id, zone: '', availability: 'present' }));
 
-test('a command reads back as it was written', () => {
-  fc.assert(
+test('a command reads back as it was written', async () => {
+  await fc.assert(
     fc.property(commands, (command) =>
       assert.deepEqual(decodeCommand(encodeCommand(command)), structuredClone(command)),
     ),
@@ -113,8 +113,8 @@ test('what version 1 wrote is read as tables of one replica', () => {
   );
 });
 
-test('malformed commands are refused with a coded error', () => {
-  fc.assert(
+test('malformed commands are refused with a coded error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       try {
         decodeCommand(bytes);
@@ -125,8 +125,8 @@ test('malformed commands are refused with a coded error', () => {
   );
 });
 
-test('a replica restored from a snapshot behaves like one that applied every command', () => {
-  fc.assert(
+test('a replica restored from a snapshot behaves like one that applied every command', async () => {
+  await fc.assert(
     fc.property(
       fc.array(commands, { maxLength: 20 }),
       fc.array(commands, { maxLength: 20 }),

@@ -1,7 +1,7 @@
 /** Placement by size, as the leader runs it: the keeper, its schedule and the pure function together. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seededRandom } from '../../lib/base/index.ts';
 import { newReplicas, type ShardTable } from '../ring/shard_table.ts';
 import { idleBytes, type SizeReport, sizesOf, sumOf } from '../ring/size_reports.ts';
@@ -114,9 +114,9 @@ class World {
 }
 
 /** Runs the check on settled clusters with random sizes, capacities and zones, which are between 10% and 80% full. */
-function forRandomWorlds(
+async function forRandomWorlds(
   check: (world: World, between: (min: number, max: number) => number, copies: number) => void,
-): void {
+): Promise<void> {
   const run = (seed: number): void => {
     const random = seededRandom(seed);
     const between = (min: number, max: number): number => min + (max - min) * random.next();
@@ -143,13 +143,13 @@ function forRandomWorlds(
     world.run();
     check(world, between, copies);
   };
-  fc.assert(fc.property(fc.noShrink(fc.noBias(fc.nat())), run), {
+  await fc.assert(fc.property(fc.noShrink(fc.noBias(fc.nat())), run), {
     numRuns: 20,
   });
 }
 
-test('placement converges, and then neither a new leader nor noise of 10% moves a replica', () => {
-  forRandomWorlds((world, between) => {
+test('placement converges, and then neither a new leader nor noise of 10% moves a replica', async () => {
+  await forRandomWorlds((world, between) => {
     const { sizes, table } = world;
     const runWithNoise = (ticks: number): void => {
       const bias = between(-0.1, 0.1);
@@ -188,8 +188,8 @@ test('noise moves nothing off a nearly full node, not after a day either, but a 
   assert.ok(world.fullest < fillMax);
 });
 
-test("a join moves little more than the new node's share, and fills no node further", () => {
-  forRandomWorlds((world) => {
+test("a join moves little more than the new node's share, and fills no node further", async () => {
+  await forRandomWorlds((world) => {
     const before = world.fullest;
     world.nodes = [...world.nodes, { ...(world.nodes[0] as TestMachine), id: 'new' }];
     const moved = sumOf(world.run(minuteTicks), ({ shard }) => world.sizes[shard]?.bytes ?? 0);
@@ -202,8 +202,8 @@ test("a join moves little more than the new node's share, and fills no node furt
   });
 });
 
-test('neither a drain nor a loss overfills a node, and a drain keeps every replica', () => {
-  forRandomWorlds((world, _, copies) => {
+test('neither a drain nor a loss overfills a node, and a drain keeps every replica', async () => {
+  await forRandomWorlds((world, _, copies) => {
     world.drain('n1');
     world.run(minuteTicks);
     assert.ok(world.table.shards.every(({ inSync }) => inSync.length === copies));

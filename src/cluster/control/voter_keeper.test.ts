@@ -16,7 +16,7 @@ const names = (text: string): string[] => text.split(' ').filter((name) => name 
 function steps(keeper: VoterKeeper, voters: string, alive: string, lost = ''): string[] {
   const members = names(alive).map(member);
   const all: string[] = [];
-  for (let now: readonly string[] | undefined = names(voters); now !== undefined; ) {
+  for (let now: readonly string[] | undefined = names(voters); now !== undefined;) {
     keeper.observe(1, now, members);
     now = keeper.next({
       selfId: members[0]?.raftId ?? '',

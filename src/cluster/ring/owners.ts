@@ -150,7 +150,7 @@ class Owners {
 
   /** Each change lowers a load and raises none as high, so the loop ends. */
   *balance(): Steps<void> {
-    for (let hasChanged = true; hasChanged; ) {
+    for (let hasChanged = true; hasChanged;) {
       hasChanged = false;
       const busiestFirst = this.#members.toSorted((a, b) => this.#load(b) - this.#load(a));
       // Underloaded members take shards first, which settles most of a large imbalance far more cheaply than chains do.

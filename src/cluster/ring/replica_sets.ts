@@ -226,7 +226,7 @@ export class ReplicaSets {
     level: number,
     isMovable: (shard: number, from: Host) => boolean,
   ): Steps<void> {
-    for (let donors = this.#donors; this.#highest(donors) > level; ) {
+    for (let donors = this.#donors; this.#highest(donors) > level;) {
       const fullest = this.#fullest(donors);
       if ((yield* this.#step(fullest, receivers, isMovable)).length === 0)
         donors = donors.filter((host) => !fullest.includes(host));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { preferenceOrder } from './preference.ts';
 import { dataNodes, emptyTable, type ShardEntry, type ShardTable } from './shard_table.ts';
 import { type Availability, computeTable, type RingMember } from './table.ts';
@@ -80,7 +80,7 @@ test('while shards reach new nodes one at a time, few change owners at once, and
   for (const count of [4, 6]) {
     let table = computeTable(emptyTable(32), ring(3), 2);
     const changes: number[] = [];
-    for (let arrived = -1; changes.length === 0 || arrived >= 0; ) {
+    for (let arrived = -1; changes.length === 0 || arrived >= 0;) {
       const shards = table.shards.map((entry, shard) =>
         shard === arrived ? { ...entry, inSync: [...new Set([...entry.inSync, ...entry.replicas])] } : entry,
       );
@@ -145,10 +145,10 @@ for (const copies of [1, 2, 3]) {
   });
 }
 
-test('no node exceeds ceil(1.1 × the mean) with 1 to 50 nodes, whatever the earlier membership', () => {
+test('no node exceeds ceil(1.1 × the mean) with 1 to 50 nodes, whatever the earlier membership', async () => {
   const sets = fc.uniqueArray(fc.integer({ min: 1, max: 50 }), { minLength: 1, maxLength: 50 });
   const replicaCountOf = fc.integer({ min: 1, max: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(sets, { minLength: 2, maxLength: 4 }), replicaCountOf, (history, copies) => {
       let table = emptyTable(shards);
       for (const there of history) {
@@ -311,7 +311,7 @@ test('with no in-sync replica left another node takes over at once, and the unre
   assert.ok(taken > 0);
 });
 
-test('nodes that start in any order keep their replicas, and temporary owners hand off to them', () => {
+test('nodes that start in any order keep their replicas, and temporary owners hand off to them', async () => {
   const starts = fc
     .record({ count: fc.integer({ min: 3, max: 9 }), copies: fc.integer({ min: 1, max: 3 }) })
     .chain(({ count, copies }) =>
@@ -322,7 +322,7 @@ test('nodes that start in any order keep their replicas, and temporary owners ha
         stopsInTurn: fc.boolean(),
       }),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(starts, ({ copies, zones, order, stopsInTurn }) => {
       const without = (down: readonly string[]): RingMember[] =>
         ring(order.length, { zones, ...Object.fromEntries(down.map((id) => [id, 'expected'])) });
@@ -429,13 +429,13 @@ const histories = fc.array(
   { minLength: 1, maxLength: 6 },
 );
 
-test('after any changes, the table lists the nodes with the acknowledged writes, and stops changing', () => {
+test('after any changes, the table lists the nodes with the acknowledged writes, and stops changing', async () => {
   const settings = fc.record({
     shards: fc.integer({ min: 1, max: 32 }),
     copies: fc.integer({ min: 1, max: 3 }),
     zones: fc.integer({ min: 0, max: 3 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(histories, settings, (history, { shards, copies, zones }) => {
       let table = emptyTable(shards);
       for (const { members: drawn, caughtUp: bits } of history) {

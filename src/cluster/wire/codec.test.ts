@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { GossipPacketSchema } from '../../../proto/gen/torchring/v1/gossip_pb.ts';
 import { BootstrapMessageSchema, RaftBatchSchema } from '../../../proto/gen/torchring/v1/raft_pb.ts';
 import { ClusterFormatError } from '../../lib/rpc/index.ts';
@@ -119,8 +119,8 @@ const bootstrapMessage: fc.Arbitrary<BootstrapMessage> = of({
   ),
 });
 
-test('gossip packets arrive as they were sent', () => {
-  fc.assert(
+test('gossip packets arrive as they were sent', async () => {
+  await fc.assert(
     fc.property(packet, (sent) => {
       const bytes = toBinary(GossipPacketSchema, packetToWire(sent));
       assert.deepEqual(packetFromWire(fromBinary(GossipPacketSchema, bytes)), sent);
@@ -128,8 +128,8 @@ test('gossip packets arrive as they were sent', () => {
   );
 });
 
-test('raft messages arrive as they were sent', () => {
-  fc.assert(
+test('raft messages arrive as they were sent', async () => {
+  await fc.assert(
     fc.property(fc.array(raftMessage, { maxLength: 3 }), (sent) => {
       const bytes = toBinary(RaftBatchSchema, raftToWire('group', sent, 0));
       const arrived = fromBinary(RaftBatchSchema, bytes);
@@ -139,8 +139,8 @@ test('raft messages arrive as they were sent', () => {
   );
 });
 
-test('birth messages arrive as they were sent', () => {
-  fc.assert(
+test('birth messages arrive as they were sent', async () => {
+  await fc.assert(
     fc.property(bootstrapMessage, (sent) => {
       const bytes = toBinary(BootstrapMessageSchema, bootstrapToWire(sent));
       assert.deepEqual(bootstrapFromWire(fromBinary(BootstrapMessageSchema, bytes)), sent);

@@ -215,7 +215,7 @@ export async function allPages<T>(
   readPage: (token: string) => Promise<{ items: readonly T[]; next: string | undefined }>,
 ): Promise<T[]> {
   const pages: (readonly T[])[] = [];
-  for (let token = ''; pages.length < pagesMax; ) {
+  for (let token = ''; pages.length < pagesMax;) {
     const { items, next } = await readPage(token);
     pages.push(items);
     if (!next) return pages.flat();

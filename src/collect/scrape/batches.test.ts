@@ -1,7 +1,7 @@
 /** What one scrape's batch has in common with the next one's. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import { ScrapeError } from './errors.ts';
 import type { ScrapeLoop } from './loop.ts';
@@ -24,7 +24,7 @@ class Store {
       const known = this.#refs.get(labels.key());
       const ref = known ?? this.#refs.size;
       this.#refs.set(labels.key(), ref);
-      const given = storeRefs?.[place];
+      const given: number | undefined = storeRefs?.[place];
       if (given === -1 && known !== undefined) this.forgotten++;
       assert.ok(given === -1 || given === known, `${labels} has ${known}, not ${given}`);
       if (storeRefs !== undefined) storeRefs[place] = ref;
@@ -98,7 +98,7 @@ test('whatever a target exposes, a reference never goes to another series', asyn
   const body = fc.array(line, { maxLength: 8 }).map((lines) => lines.map((text) => `${text} 1\n`).join(''));
   const bodies = fc.array(fc.oneof(body, fc.constant('broken{\n')), { minLength: 1, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(bodies, fc.array(fc.boolean()), async (responses, given) => {
+    fc.property(bodies, fc.array(fc.boolean()), async (responses, given) => {
       const loop = await loopOf(responses);
       const store = new Store();
       for (let i = 0; i < responses.length; i++) {

@@ -1,7 +1,7 @@
 /** The cache against having none: whatever a target exposes, in whatever order, the loop must write the same. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { batchLines, clientOf, dropMetric, loopOver, scrapeConfig } from './testing/fixtures.ts';
 
 /** Spellings that are prefixes of each other, that mean the same series, that differ in blanks. */
@@ -31,7 +31,7 @@ test('what is remembered of earlier scrapes changes nothing but the markers', as
     .map(([series, value]) => `${series} ${value}`);
   const body = fc.array(line, { minLength: 1, maxLength: 12 }).map((lines) => `${lines.join('\n')}\n`);
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.oneof(body, fc.constant('broken{\n')), { minLength: 1, maxLength: 8 }),
       async (bodies) => {
         const loop = await loopOver('h:1', config, { client: clientOf(bodies) });

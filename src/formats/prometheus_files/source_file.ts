@@ -25,7 +25,7 @@ export class SourceFile {
   }
 
   readInto(bytes: Uint8Array, offset: number, length: number): void {
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const count = readSync(this.#descriptor, bytes, done, length - done, offset + done);
       if (count === 0) throw new DamageError(`the file was truncated at offset ${offset + done}`);
       done += count;

@@ -137,7 +137,7 @@ export class RemoteWriteDecoder {
   #readRequest(): DecodedRemoteWrite {
     const reader = this.#reader;
     const end = reader.length;
-    for (let found = 0; reader.at < end; ) {
+    for (let found = 0; reader.at < end;) {
       const tag = reader.tag(end);
       if (tag === requestSeries) this.#readSeries(reader.window(end));
       else if (tag === fingerprintedSeries && this.#fingerprinter !== undefined)

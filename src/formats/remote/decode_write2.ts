@@ -288,7 +288,7 @@ export class RemoteWrite2Decoder {
     while (reader.at < end) {
       const tag = reader.tag(end);
       if (tag === exemplarLabelRefs)
-        for (const listEnd = reader.window(end); reader.at < listEnd; )
+        for (const listEnd = reader.window(end); reader.at < listEnd;)
           isValid = this.#readExemplarText(listEnd, texts) && isValid;
       else if (tag === exemplarLabelRef) isValid = this.#readExemplarText(end, texts) && isValid;
       else if (tag === exemplarValue) value = reader.float(end);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WriteRequestSchema } from '../../../proto/gen/prometheus/remote_pb.ts';
 import { snappyCompress } from '../../lib/base/index.ts';
 import { Labels, type WriteBatch } from '../../lib/model/index.ts';
@@ -66,7 +66,7 @@ test('a request made by the generated types becomes the same batch', () => {
   assert.equal(decoded.firstError, undefined);
 });
 
-test('what is encoded here is what the generated types read, and comes back bit for bit', () => {
+test('what is encoded here is what the generated types read, and comes back bit for bit', async () => {
   const text = fc
     .string({ unit: 'binary', minLength: 1, maxLength: 8 })
     .filter((value) => value.isWellFormed());
@@ -85,7 +85,7 @@ test('what is encoded here is what the generated types read, and comes back bit 
       maxLength: 5,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(series, (all) => {
       const rows = all.flatMap(([, samples], ref) => samples.map(([t, value]) => ({ ref, t, value })));
       const batch: WriteBatch = {
@@ -256,7 +256,7 @@ test('a body in a Buffer is read like any other', () => {
   assert.deepEqual([[...decoded.batch.timestamps], [...decoded.batch.values]], [[9], [3]]);
 });
 
-test('arbitrary and damaged requests give a coded error or a consistent batch', () => {
+test('arbitrary and damaged requests give a coded error or a consistent batch', async () => {
   const sound = request(
     [
       {
@@ -282,7 +282,7 @@ test('arbitrary and damaged requests give a coded error or a consistent batch', 
       for (const [at, byte] of changes) bytes[at] = byte;
       return bytes;
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 100 }), damaged), fc.boolean(), (bytes, compressed) => {
       try {
         const decoded = new RemoteWriteDecoder(options).decode(compressed ? snappyCompress(bytes) : bytes);
@@ -353,12 +353,12 @@ test('columns are used again when a batch is settled, and not while it is held',
   assert.deepEqual([...first.values], [0, 1]);
 });
 
-test('a decoder with a warm cache gives the same results as a new one', () => {
+test('a decoder with a warm cache gives the same results as a new one', async () => {
   const name = fc.constantFrom('a', 'b', 'c', '', 'ab');
   const pair = fc.tuple(fc.constantFrom('__name__', 'x', 'y', 'x'), name);
   const series = fc.record({ labels: fc.array(pair, { maxLength: 3 }) });
   const requests = fc.array(fc.array(series, { maxLength: 6 }), { minLength: 1, maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, (all) => {
       const decoder = new RemoteWriteDecoder(options);
       const store = new Store();

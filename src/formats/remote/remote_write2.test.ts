@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RequestSchema, type TimeSeriesSchema } from '../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { snappyCompress } from '../../lib/base/index.ts';
 import { CounterResetHint, type Labels } from '../../lib/model/index.ts';
@@ -201,7 +201,7 @@ test('where it is wanted, a created timestamp becomes a sample of value 0 before
   );
 });
 
-test('arbitrary and damaged bytes give a batch or a coded error', () => {
+test('arbitrary and damaged bytes give a batch or a coded error', async () => {
   const good = request(
     ['', '__name__', 'up', 'job', 'a'],
     [{ labelsRefs: [1, 2, 3, 4], samples: [{ value: 1, timestamp: 10n }], metadata: { helpRef: 1 } }],
@@ -217,13 +217,13 @@ test('arbitrary and damaged bytes give a batch or a coded error', () => {
       assert.ok(error instanceof RemoteRequestError, String(error));
     }
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 64 }), tryIt), { numRuns: 500, seed: 7 });
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 64 }), tryIt), { numRuns: 500, seed: 7 });
   const damage = fc.tuple(
     fc.nat({ max: good.length - 1 }),
     fc.nat({ max: 255 }),
     fc.nat({ max: good.length }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(damage, ([at, byte, length]) => {
       const bytes = good.slice();
       bytes[at] = byte;

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { AssertionError } from './assert.ts';
 import { ByteReader, ByteWriter } from './bytes.ts';
 
-test('what is written is read, however small the writer began', () => {
+test('what is written is read, however small the writer began', async () => {
   const text = fc.string({ unit: 'binary', maxLength: 20 }).map((value) => value.toWellFormed());
   const rows = fc.array(fc.tuple(text, fc.maxSafeNat(), fc.nat({ max: 255 }), fc.double()), {
     maxLength: 20,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(rows, fc.integer({ min: 1, max: 40 }), (all, initialBytes) => {
       const writer = new ByteWriter(initialBytes);
       for (const [name, size, byte, value] of all) {

@@ -110,7 +110,7 @@ export class SortedPage<T> {
     const [known, added] = [this.#sorted, yield* sortInSteps(this.#unsorted, this.#compare)];
     const kept: T[] = [];
     const keptMax = limit || Number.POSITIVE_INFINITY;
-    for (let i = 0, j = 0; i < known.length || j < added.length; ) {
+    for (let i = 0, j = 0; i < known.length || j < added.length;) {
       if (endsStep(i + j)) yield;
       const isKnown =
         j === added.length || (i < known.length && this.#compare(known[i] as T, added[j] as T) <= 0);

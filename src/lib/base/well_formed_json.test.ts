@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { wellFormedJson, wellFormedJsonBytes } from './well_formed_json.ts';
 
 const text = fc.string({ unit: fc.constantFrom('\ud83d', '\ude00', '\\', 'ud83d', '"', 'é') });
 
-test('half surrogate pairs become U+FFFD, and nothing else changes', () => {
-  fc.assert(
+test('half surrogate pairs become U+FFFD, and nothing else changes', async () => {
+  await fc.assert(
     fc.property(text, (given) => {
       const json = JSON.stringify(given);
       assert.equal(JSON.parse(wellFormedJson(json)), given.toWellFormed());

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from '../model/index.ts';
 import type { RelabelAction, RelabelConfig } from './relabel_types.ts';
 import { Relabeler } from './relabeler.ts';
@@ -150,7 +150,7 @@ function naive(labels: Record<string, string>, config: RelabelConfig): Record<st
   }
 }
 
-test('rules agree with a naive reading of the documentation', () => {
+test('rules agree with a naive reading of the documentation', async () => {
   const name = fc.constantFrom('a', 'b', 'c', 'ab');
   const value = fc.constantFrom('', 'a', 'b', 'ab', 'a;b', 'x\ny');
   const config = fc.record<RelabelConfig>({
@@ -171,7 +171,7 @@ test('rules agree with a naive reading of the documentation', () => {
     targetLabel: name,
     replacement: fc.constantFrom('$1', 'z', '', 'p$1q'.replace('q', '-')),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, value), fc.array(config, { maxLength: 4 }), (labels, configs) => {
       let expected: Record<string, string> | undefined = Labels.fromRecord(labels).toRecord();
       for (const one of configs) if (expected !== undefined) expected = naive(expected, one);

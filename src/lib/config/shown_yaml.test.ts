@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode, decodeYaml } from './index.ts';
 
 const options = { file: 'a.yml' };
@@ -23,13 +23,13 @@ test('the shown configuration leaks no secret, however it is written', () => {
   for (const [text, shown] of cases) assert.equal(decodeYaml(text, login, options).shownYaml, shown);
 });
 
-test('the shown configuration parses to the same values', () => {
+test('the shown configuration parses to the same values', async () => {
   const check = (text: string): void => {
     const { value, shownYaml } = decodeYaml(text, decode.anyValue, options);
     assert.deepEqual(decodeYaml(shownYaml, decode.anyValue, options).value, value, shownYaml);
   };
   check('a: [yes, "yes", 010, "1", ~, "", !!str 1, !!int "2", !!binary aGk=]\nb:\nc: >\n  x\n\n  y\nd: {}\n');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.jsonValue({ maxDepth: 3 }), (value) => check(JSON.stringify({ value }))),
     { seed: 1 },
   );

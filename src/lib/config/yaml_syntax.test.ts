@@ -1,20 +1,20 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decode, decodeFileText, decodeYaml } from './index.ts';
 
 const read = (text: string): unknown =>
   JSON.parse(JSON.stringify(decodeYaml(text, decode.anyValue, { file: 'a.yml' }).value));
 
-test('indentation has no meaning between brackets or quotes', () => {
+test('indentation has no meaning between brackets or quotes', async () => {
   const lineBreak = fc.stringMatching(/^[ \t]{0,8}$/).map((indent) => `\n${indent}`);
-  const property = fc.property(fc.infiniteStream(lineBreak), (breaks) => {
+  const property = fc.property(fc.iterator(lineBreak, { minLength: Infinity }), (breaks) => {
     const template = `a:\n  - b: [~"c~d",~{e:~f},~g~h,~]\n    i: 'j~k'\n    l: m\n  - o\n`;
-    assert.deepEqual(read(template.replaceAll('~', () => breaks.next().value)), {
+    assert.deepEqual(read(template.replaceAll('~', () => breaks.next().value ?? assert.fail())), {
       a: [{ b: ['c d', { e: 'f' }, 'g h'], i: 'j k', l: 'm' }, 'o'],
     });
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('scalars and comments are read as go-yaml reads them', () => {

@@ -56,7 +56,7 @@ export class DiskFileTree implements FileTree {
     try {
       const length = parts.reduce((sum, part) => sum + part.length, 0);
       // After a short write, the next one reports the cause.
-      for (let at = (await file.writev(parts, offset)).bytesWritten; at < length; )
+      for (let at = (await file.writev(parts, offset)).bytesWritten; at < length;)
         at += (await file.write(Buffer.concat(parts), at, length - at, offset + at)).bytesWritten;
       if (isSynced) await file.datasync();
     } finally {

@@ -40,7 +40,7 @@ export function readLogFile(file: Buffer, onRecord?: (record: Buffer) => void): 
 function* fragmentsOf(file: Buffer): Generator<{ type: number; bytes: Buffer } | LogFault> {
   for (let block = 0; block < file.length; block += blockBytes) {
     const blockEnd = Math.min(block + blockBytes, file.length);
-    for (let offset = block; offset + headerBytes <= blockEnd; ) {
+    for (let offset = block; offset + headerBytes <= blockEnd;) {
       const end = offset + headerBytes + file.readUInt16LE(offset + 4);
       const type = file.readUInt8(offset + 6);
       const isTorn = end > blockEnd || (type === 0 && end === offset + headerBytes);

@@ -62,7 +62,7 @@ function leave(file: OpenFile): void {
 
 export async function readRange(descriptor: number, offset: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const { bytesRead } = await readFile(descriptor, bytes, at, length - at, offset + at);
     if (bytesRead === 0) return bytes.subarray(0, at);
     at += bytesRead;

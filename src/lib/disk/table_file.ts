@@ -102,7 +102,7 @@ function entriesOf(file: Buffer, { offset, size }: Handle): { key: Uint8Array; h
   const restarts = block.readUInt32LE(block.length - 4);
   const reader = new ByteReader(block.subarray(0, restarts === 0 ? 0 : -4 * (restarts + 1)));
   const entries = [];
-  for (let key = Buffer.alloc(0); reader.remaining > 0; ) {
+  for (let key = Buffer.alloc(0); reader.remaining > 0;) {
     const [shared, unshared, valueBytes] = [reader.varint(), reader.varint(), reader.varint()];
     key = Buffer.concat([key.subarray(0, shared), reader.raw(unshared)]);
     entries.push({ key, handle: readHandle(new ByteReader(reader.raw(valueBytes))) });

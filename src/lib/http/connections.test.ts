@@ -212,7 +212,7 @@ test('a SOCKS proxy is asked for the name of the host', async (context) => {
     socket.on('error', () => socket.destroy());
     socket.once('data', () => {
       socket.write(Uint8Array.of(5, 0));
-      socket.once('data', (request) => {
+      socket.once('data', (request: Buffer) => {
         asked.push(request.toString('latin1', 5, 5 + (request[4] ?? 0)));
         socket.write(Uint8Array.of(5, 0, 0, 1, 0, 0, 0, 0, 0, 0));
         socket.once('data', () => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n'));

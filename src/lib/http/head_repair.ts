@@ -19,7 +19,7 @@ export class HeadRepair {
 
   /** To be called with each read of one response. */
   apply(bytes: Buffer): void {
-    for (let at = 0; !this.#isDone; ) {
+    for (let at = 0; !this.#isDone;) {
       const end = bytes.indexOf(lineFeed, at);
       if (end < 0) {
         this.#partial = (this.#partial + bytes.toString('latin1', at, at + 2)).slice(0, 2);

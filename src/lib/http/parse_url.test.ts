@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hostOf } from './dialer.ts';
 import { parseUrl } from './parse_url.ts';
 import { urlOf } from './request_url.ts';
@@ -20,8 +20,8 @@ test('hosts that only Go accepts are dialed and sent as it does', () => {
     assert.equal(parseUrl(`http://${address}`), null);
 });
 
-test('a redirect keeps or replaces such a host', () => {
-  fc.assert(
+test('a redirect keeps or replaces such a host', async () => {
+  await fc.assert(
     fc.property(fc.domain(), fc.nat(), (name, slot) => {
       const base = urlOf(`https://${name}.${slot}:8/a/b`);
       assert.deepEqual(

@@ -52,7 +52,7 @@ export class Lexer {
   }
 
   #skipBlanksAndComments(): void {
-    for (let length = -1; length !== 0; ) {
+    for (let length = -1; length !== 0;) {
       length = this.#match(blanks).length || this.#match(comment).length;
       this.#at += length;
     }

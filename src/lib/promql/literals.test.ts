@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseNumber, quote, unquote } from './literals.ts';
 
-test('what is quoted comes back', () => {
-  fc.assert(
+test('what is quoted comes back', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       fc.pre(text.isWellFormed());
       assert.equal(unquote(quote(text)), text);

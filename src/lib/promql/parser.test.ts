@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ParseError } from './errors.ts';
 import { parseExpr } from './parser.ts';
 import { printExpr } from './print.ts';
@@ -108,13 +108,13 @@ test('errors name line and column and say what Prometheus says', () => {
   }
 });
 
-test('no text makes the parser fail otherwise than with a ParseError', () => {
+test('no text makes the parser fail otherwise than with a ParseError', async () => {
   const word = fc.constantFrom(
     ...'sum rate by ( ) [ ] { } : , = =~ != + - * / ^ and or on group_left offset @ 5m 1 "a" \'b\' x y bool min_of $ \n # \\ ` start()'.split(
       ' ',
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word, { maxLength: 12 }), (words) => {
       try {
         const printed = printExpr(parseExpr(words.join(' '), features));

@@ -22,7 +22,7 @@ const numericEscapes: Readonly<Record<string, NumericEscape>> = {
 /** The length of the literal at `start`, quotes included. Throws ParseError at `start`. */
 export function scanString(text: string, start: number): number {
   const quote = text[start];
-  for (let at = start + 1; ; ) {
+  for (let at = start + 1; ;) {
     const char = text[at];
     if (char === undefined || char === '\n') throw new ParseError(text, start, 'unterminated quoted string');
     if (isInvalid(text, at)) throw new ParseError(text, start, 'invalid UTF-8 rune');

@@ -39,8 +39,7 @@ export type DurationOperator = '+' | '-' | '*' | '/' | '%' | '^' | 'min_of' | 'm
 
 /** The `@` modifier. */
 export type AtModifier =
-  | { readonly kind: 'timestamp'; readonly timestampMs: number }
-  | { readonly kind: 'start' | 'end' };
+  { readonly kind: 'timestamp'; readonly timestampMs: number } | { readonly kind: 'start' | 'end' };
 
 export interface VectorSelector {
   readonly kind: 'vector';

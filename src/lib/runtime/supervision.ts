@@ -19,8 +19,7 @@ export interface Supervision {
 const windowMs = 60_000;
 
 export type FailureDecision =
-  | { readonly action: 'restart'; readonly delayMs: number }
-  | { readonly action: 'stop' | 'escalate' };
+  { readonly action: 'restart'; readonly delayMs: number } | { readonly action: 'stop' | 'escalate' };
 
 export function restartDelayMs(restart: number, firstMs: number, random: Random): number {
   return backoffMs({ firstMs, maxMs: 10_000, jitter: [1, 1.2] }, restart, random);

@@ -27,7 +27,7 @@ export class HtmlContext {
   /** Advances over literal text. Returns it as Go's html/template writes it: without comments, and a stray `<` escaped. */
   literal(text: string): string {
     let output = '';
-    for (let rest = text; rest !== ''; ) {
+    for (let rest = text; rest !== '';) {
       const [length, replacement = rest.slice(0, length)] = this.#step(rest);
       output += replacement;
       rest = rest.slice(length);

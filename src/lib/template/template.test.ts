@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { waitMs } from '../base/testing/until.ts';
 import { compileTemplate, TemplateLibrary, validateTemplate } from './compile.ts';
 import { TemplateParseError } from './errors.ts';
@@ -308,7 +308,7 @@ test('template: an aborted signal ends the expansion at the next function call',
   );
 });
 
-test('template: any text compiles or is refused with a position, never anything else', () => {
+test('template: any text compiles or is refused with a position, never anything else', async () => {
   const piece = fc.constantFrom(
     '{{',
     '}}',
@@ -332,7 +332,7 @@ test('template: any text compiles or is refused with a position, never anything 
     'define',
     'x',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), (pieces) => {
       try {
         compileTemplate(pieces.join(''), functions);
@@ -344,8 +344,8 @@ test('template: any text compiles or is refused with a position, never anything 
   );
 });
 
-test('floats: shortest forms read back the same value', () => {
-  fc.assert(
+test('floats: shortest forms read back the same value', async () => {
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       assert.equal(Number(formatGeneral(value, -1)), value);
       assert.equal(Number(formatFixed(value, -1)), value);

@@ -181,9 +181,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 }
 
 type ViewItem =
-  | GettableAlert
-  | AlertGroupView
-  | { readonly deliveries: readonly { readonly receiver: string }[] };
+  GettableAlert | AlertGroupView | { readonly deliveries: readonly { readonly receiver: string }[] };
 
 function receiversOf(item: ViewItem): string[] {
   if ('deliveries' in item) return item.deliveries.map(({ receiver }) => receiver);

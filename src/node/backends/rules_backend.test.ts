@@ -1,7 +1,7 @@
 /** The rules API over a socket, with the real access control, on a Raft state in memory. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import Fastify from 'fastify';
 import { parse, stringify } from 'yaml';
 import { RuleCatalog, RuleEditor } from '../../actors/index.ts';
@@ -284,7 +284,7 @@ test('texts are read back unchanged', async (context) => {
     unit: fc.constantFrom(...' \n\t"\'\\#:-|é😀\u0085\u2028', 'no', '1'),
     minLength: 1,
   });
-  for (const text of fc.sample(texts, { seed: 1, numRuns: 30 })) {
+  for (const text of await fc.sample(texts, { seed: 1, numRuns: 30 })) {
     const sent = {
       name: 'no',
       rules: [{ alert: 'A', expr: '  up\n\n == 0\n', annotations: { on: text, [text]: '1e3' } }],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type StoreLayout, storeCycle, storeOfShard } from '../../storage/shards/index.ts';
 import { planStores } from './store_plan.ts';
 
@@ -48,11 +48,11 @@ test('the worker of a large target keeps its share of the other shards', () => {
   assert.deepEqual(shardsAfter(layout, 2, busier.with(31, 1_000_000)), [31, 1], 'it needs a whole worker');
 });
 
-test('the worker of a large target gets at most its share of the other series and one shard more', () => {
+test('the worker of a large target gets at most its share of the other series and one shard more', async () => {
   const count = fc.integer({ min: 2, max: 6 });
   const ordinary = fc.array(fc.integer({ min: 10_000, max: 25_000 }), { minLength: 7, maxLength: 40 });
   const large = fc.integer({ min: 80_000, max: 999_000 });
-  fc.assert(
+  await fc.assert(
     fc.property(count, ordinary, large, fc.nat(), (workers, others, target, position) => {
       const series = others.toSpliced(position % others.length, 0, target);
       const plan = planStores({ shards: series.length, stores: 1, workers: 1 }, workers, series);
@@ -67,10 +67,10 @@ test('the halves of split shards go to idle workers', () => {
   assert.deepEqual(planStores(layout, 4, [5, 5, 5, 5])?.workersUsed, [2, 4]);
 });
 
-test('without a large target a plan never adds to the busiest worker, and peers can find every shard', () => {
+test('without a large target a plan never adds to the busiest worker, and peers can find every shard', async () => {
   const count = fc.integer({ min: 1, max: 6 });
   const loads = fc.array(fc.oneof(fc.constant(0), fc.nat(150_000)), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(count, count, loads, (stores, workers, series) => {
       const before = { shards: series.length, unsplitShards: series.length, stores, workers };
       const plan = planStores(before, workers, series);

@@ -130,7 +130,7 @@ export class Coordinator {
     const isDivisible = reads.length > 0 && query.countsSteps !== true && isCacheable(parsed);
     const periods = new PlacementPeriods(placement, parsed, reads, range, isDivisible);
     let result: CoordinatedResult | undefined;
-    for (let { startMs } = range; ; ) {
+    for (let { startMs } = range; ;) {
       const period = periods.from(startMs);
       const { endMs } = period;
       try {

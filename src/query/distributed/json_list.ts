@@ -31,7 +31,7 @@ export function* jsonList<T>(
 
 /** Parses one line at a time. */
 export function* parseJsonList<T>(bytes: Uint8Array): Generator<T> {
-  for (let from = 1; from < bytes.length; ) {
+  for (let from = 1; from < bytes.length;) {
     const found = bytes.indexOf(newline, from);
     const end = found < 0 ? bytes.length : found;
     // Without the comma or bracket that ends the line.

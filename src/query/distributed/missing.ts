@@ -6,7 +6,7 @@ import { graverFault, type ShardFault, type ShardsAt } from '../../lib/model/ind
 export function formatShards(shards: Iterable<number>): string {
   const sorted = [...shards].sort((a, b) => a - b);
   const parts: string[] = [];
-  for (let i = 0; i < sorted.length; ) {
+  for (let i = 0; i < sorted.length;) {
     let j = i;
     while (j + 1 < sorted.length && sorted[j + 1] === (sorted[j] ?? 0) + 1) j++;
     parts.push(i === j ? `${sorted[i]}` : `${sorted[i]}-${sorted[j]}`);

@@ -67,7 +67,7 @@ export async function* selectInBatches(
     takesNeighbours: true,
   })) {
     if (warnings.length > 0) yield { series: [], isIncomplete: true };
-    for (let from = 0; from < values.length; ) {
+    for (let from = 0; from < values.length;) {
       const wanted = values.slice(from, from + size);
       const narrowed = { ...selection, anyOf: [matchersCovering(wanted)] };
       if (wanted.length === 1) {

@@ -245,7 +245,7 @@ export function* encodeStrings(values: readonly string[]): Steps<Uint8Array> {
 
 export function* decodeStrings(bytes: Uint8Array): Steps<string[]> {
   const values: string[] = [];
-  for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+  for (const reader = new ByteReader(bytes); reader.remaining > 0;) {
     if (reader.u8() !== stringListTag) throw new ByteFormatError('a list of strings has an unknown field');
     if (endsStep(values.push(reader.text()))) yield;
   }

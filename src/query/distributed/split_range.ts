@@ -18,7 +18,7 @@ export async function inPieces(
 ): Promise<CoordinatedResult> {
   let steps = Math.floor((endMs - startMs) / stepMs) + 1;
   let result: CoordinatedResult | undefined;
-  for (let fromMs = startMs; result === undefined || fromMs <= endMs; ) {
+  for (let fromMs = startMs; result === undefined || fromMs <= endMs;) {
     let piece: CoordinatedResult;
     try {
       piece = await evaluate(fromMs, Math.min(endMs, fromMs + steps * stepMs - 1));

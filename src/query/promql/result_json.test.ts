@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatFloatJson, Labels } from '../../lib/model/index.ts';
 import { resultBlocks } from './result_json.ts';
 import { resultToJson } from './testing/result_to_json.ts';
@@ -42,7 +42,7 @@ test('times of samples have three decimals or none, those of scalars as many as 
   );
 });
 
-test('property: any value and text is what formatting it alone gives, whatever came before', () => {
+test('property: any value and text is what formatting it alone gives, whatever came before', async () => {
   const value = fc.oneof(
     fc.double(),
     fc.integer(),
@@ -50,7 +50,7 @@ test('property: any value and text is what formatting it alone gives, whatever c
     fc.integer({ min: -5, max: 5 }).map((one) => one / 8),
     fc.constantFrom(0, -0, 2 ** 31, -(2 ** 31), 1e12 / 1000, 999999999.9995, 1e-3, 5e-4, 0.1 + 0.2),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(value, fc.string({ unit: 'grapheme' })), { maxLength: 8 }), (list) => {
       const timestamps = Float64Array.from(list, (_, i) => i * 1500);
       const values = Float64Array.from(list, ([one]) => one);
@@ -86,10 +86,10 @@ test('blocks of a large answer are whole texts together', () => {
   );
 });
 
-test('property: label sets that have much in common are written whole, over many blocks', () => {
+test('property: label sets that have much in common are written whole, over many blocks', async () => {
   const text = fc.constantFrom('', 'x', 'y', 'ü"', 'z'.repeat(9_000));
   const set = fc.record({ a: text, b: text, c: text, d: text }, { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(set, { maxLength: 20 }), (sets) => {
       const filled = sets.map((one) => Object.fromEntries(Object.entries(one).filter(([, v]) => v !== '')));
       const labels = filled.map((one) => Labels.fromRecord(one));

@@ -112,7 +112,7 @@ class MetricWriter {
     const before = this.#flat;
     const from = this.#places;
     const places = this.#nextPlaces.length > flat.length / 2 ? this.#nextPlaces : new Int32Array(flat.length);
-    for (let i = 0; i < flat.length; ) {
+    for (let i = 0; i < flat.length;) {
       let end = i;
       while (end < flat.length && flat[end] === before[end] && flat[end + 1] === before[end + 1]) end += 2;
       const start = out.length;

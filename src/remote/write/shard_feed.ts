@@ -157,7 +157,7 @@ export class ShardFeed {
     this.queued -= count;
     this.hasAdvanced = true;
     let finished = 0;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       const chunk = this.#queue[finished] as Chunk;
       const step = Math.min(left, chunk.count - chunk.cursor);
       chunk.cursor += step;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseForm } from './form.ts';
 
 const pairs = (text: string): [string, string][] => [...parseForm(text).values];
 
-test('any text is read without an error, in time that grows with its length', () => {
-  fc.assert(
+test('any text is read without an error, in time that grows with its length', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary', maxLength: 40 }), (text) => {
       const { values, fault } = parseForm(text);
       assert.ok(values.size <= text.split('&').length);
@@ -19,9 +19,9 @@ test('any text is read without an error, in time that grows with its length', ()
   parseForm('%'.repeat(1_000_000));
 });
 
-test('what was encoded as a form comes back', () => {
+test('what was encoded as a form comes back', async () => {
   const text = fc.string({ unit: 'grapheme' });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text, text)), (entries) => {
       const known = entries.filter(([name, value]) => name !== '' || value !== '');
       assert.deepEqual(pairs(new URLSearchParams(known).toString()), known);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { goJson } from './go_json.ts';
 
-test('every value is parsed back as it was', () => {
-  fc.assert(
+test('every value is parsed back as it was', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ stringUnit: 'binary', maxDepth: 1 }), (value) => {
       assert.deepEqual(JSON.parse(goJson(value)), JSON.parse(JSON.stringify(value)));
     }),

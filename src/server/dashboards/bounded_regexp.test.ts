@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BoundedRegExp } from './bounded_regexp.ts';
 
-test('matches and replacements are those of the native engine', () => {
+test('matches and replacements are those of the native engine', async () => {
   const { pattern } = fc.letrec<{ pattern: string; atom: string }>((tie) => ({
     pattern: fc
       .array(fc.tuple(tie('atom'), fc.constantFrom('', '', '', '*', '+', '?', '*?', '{2}', '{0,2}?', '|')), {
@@ -39,7 +39,7 @@ test('matches and replacements are those of the native engine', () => {
       assert.deepEqual(ours, native);
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 1_000 });
+  await fc.assert(property, { seed: 1, numRuns: 1_000 });
 });
 
 test('endless backtracking ends with a message, and ordinary patterns still work after it', () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { interpolate } from './interpolate.ts';
 import { at, type Fields } from './json.ts';
 import { layOut, truncatedRepeats } from './layout.ts';
@@ -167,7 +167,7 @@ test('the built-in dashboards are fully supported', () => {
   }
 });
 
-test('fields of any type give panels that fit the grid without overlapping', () => {
+test('fields of any type give panels that fit the grid without overlapping', async () => {
   const junk = fc.oneof(fc.jsonValue({ maxDepth: 2 }), fc.integer({ min: -5, max: 40 }));
   const names =
     'id span height targets repeat maxPerRow fieldConfig options yaxes styles thresholds legend panels';
@@ -189,5 +189,5 @@ test('fields of any type give panels that fit the grid without overlapping', () 
       assert.equal(new Set(cells).size, cells.length);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
 });

@@ -2,7 +2,7 @@
 /** Whatever changes a panel's values either reaches its queries or is named on the panel. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { withMatchers } from './ad_hoc.ts';
 import { builtIns } from './intervals.ts';
 import type { Fields } from './json.ts';
@@ -52,7 +52,7 @@ test('ad hoc filters come from the file or the URL, and apply to their data sour
   assert.deepEqual(await shown(json, { f: [''] }), ['count(up)', 'up']);
 });
 
-test('a filter is added to every selector and to nothing else', () => {
+test('a filter is added to every selector and to nothing else', async () => {
   // «…» marks what must be inserted.
   const leaves = [
     'up«{F}»',
@@ -82,7 +82,7 @@ test('a filter is added to every selector and to nothing else', () => {
     );
     assert.equal(withMatchers(marked.replace(/«.*?»/g, ''), 'F'), marked.replace(/[«»]/g, ''));
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('a panel names the variables and options that change its values and are not supported', async () => {

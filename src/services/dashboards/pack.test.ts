@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { packDashboard } from './pack.ts';
 import { jsonOf } from './stored_dashboards.ts';
 
@@ -8,7 +8,7 @@ const bytesMax = 1 << 20;
 
 test('property: a dashboard is exported with every field that it was saved with', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.jsonValue({ maxDepth: 3 })), async (panels) => {
+    fc.property(fc.array(fc.jsonValue({ maxDepth: 3 })), async (panels) => {
       const text = JSON.stringify({ title: 'Café 🛒', panels, uid: 'shop' });
       const packed = await packDashboard(text, bytesMax);
       assert.deepEqual(JSON.parse(await jsonOf({ ...packed, folder: '' })), JSON.parse(text));

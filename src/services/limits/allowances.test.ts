@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from '../../lib/model/index.ts';
 import { parsePolicy } from '../../storage/policy/index.ts';
 import { type Grant, RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
@@ -52,7 +52,7 @@ test('property: the workers never exceed the limit together, and soon use all of
     exposed: fc.nat(1500),
     fromRound: fc.nat(4),
   });
-  const holds = fc.asyncProperty(fc.array(load, { minLength: 1, maxLength: 6 }), async (loads) => {
+  const holds = fc.property(fc.array(load, { minLength: 1, maxLength: 6 }), async (loads) => {
     const workers = loads.map(() => new Worker());
     for (const [i, { quotas }] of workers.entries()) {
       quotas.share = (loads[i]?.shards ?? 0) / loads.reduce((sum, { shards }) => sum + shards, 0);

@@ -24,10 +24,7 @@ interface Restore extends Pick<Push, 'group' | 'limits'> {
 }
 
 export type Change =
-  | Push
-  | Restore
-  | { readonly kind: 'delete'; readonly key: string }
-  | { readonly kind: 'wipe' };
+  Push | Restore | { readonly kind: 'delete'; readonly key: string } | { readonly kind: 'wipe' };
 
 export interface Decision {
   readonly updates: readonly EntryUpdate[];

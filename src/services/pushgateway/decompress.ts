@@ -37,7 +37,7 @@ function* readSnappyFrames(body: Buffer, bytesMax: number): Steps<Buffer> {
   }
   const parts: Uint8Array[] = [];
   let total = 0;
-  for (let at = 0; at < body.length; ) {
+  for (let at = 0; at < body.length;) {
     yield;
     const type = body.readUInt8(at);
     const start = at + 4;

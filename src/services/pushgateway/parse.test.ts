@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { PushError } from './errors.ts';
 import { renderExposition } from './exposition.ts';
 import { decodeGroup, encodeGroup, type ParsedFamily } from './group.ts';
@@ -28,9 +28,9 @@ for (const [type, parse] of [
   ['text', parseText],
   ['protobuf', parseProtobuf],
 ] as const) {
-  test(`${type}: any name, label value and number survives storage and exposition`, () => {
+  test(`${type}: any name, label value and number survives storage and exposition`, async () => {
     const text = fc.string({ unit: fc.constantFrom(...'an\\"\n\r {},=#ü😀') });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, fc.double(), (suffix, job, number) => {
         const name = `a${suffix}`;
         const pushed = finish(parseText(Buffer.from(`a ${number}\n`))).map((family) => ({ ...family, name }));
@@ -46,9 +46,9 @@ for (const [type, parse] of [
     );
   });
 
-  test(`${type}: a damaged body is refused or leaves a readable exposition`, () => {
+  test(`${type}: a damaged body is refused or leaves a readable exposition`, async () => {
     const good = finish(parseText(Buffer.from('# TYPE h histogram\nh_bucket{a="b",le="1"} 1\nh_count 2\n')));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(120), fc.nat(255), (at, byte) => {
         const body = expose(good, 'a', type).fill(byte, at, at + 1);
         let exposed: Buffer;

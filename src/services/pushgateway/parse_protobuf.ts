@@ -28,7 +28,7 @@ export function* parseProtobuf(body: Buffer): Steps<ParsedFamily[]> {
   const families = new Map<string, ParsedFamily>();
   let count = 0;
   try {
-    for (const reader = new BinaryReader(body); reader.pos < reader.len; ) {
+    for (const reader = new BinaryReader(body); reader.pos < reader.len;) {
       const family = fromBinary(MetricFamilySchema, reader.bytes());
       count += 1 + family.metric.length;
       if (count > linesMax) throw new Error(`more than ${linesMax} metrics`);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseExpr, selectorsOf } from '../../lib/promql/index.ts';
 import { dashboardQueries, metricsOfQueries, namedMetrics } from './named_metrics.ts';
 
@@ -19,7 +19,7 @@ test('names and patterns are found, and labels, functions, strings and comments 
   assert.deepEqual(metricsOfQueries(dashboardQueries(dashboard)), ['a', 'b']);
 });
 
-test('property: the names are those that the parser finds', () => {
+test('property: the names are those that the parser finds', async () => {
   const { query } = fc.letrec<{ query: string }>((tie) => ({
     query: fc.oneof(
       { maxDepth: 4 },
@@ -36,7 +36,7 @@ test('property: the names are those that the parser finds', () => {
         .map(([a, operator, b]) => `(${a}) ${operator} (${b})`),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(query, (text) => {
       assert.deepEqual(namedMetrics(text), new Set(selectorsOf(parseExpr(text)).map(({ name }) => name)));
     }),

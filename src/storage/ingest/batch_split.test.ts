@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { emptyTable, type ShardTable } from '../../cluster/index.ts';
 import {
   type BatchExemplar,
@@ -46,9 +46,9 @@ test('a batch of one shard is passed on as it is', () => {
   assert.equal(parts[0]?.shard, placementShard(labelsOf('i'), shards));
 });
 
-test('the parts together are the batch: bits, histograms, start times and exemplars go along', () => {
+test('the parts together are the batch: bits, histograms, start times and exemplars go along', async () => {
   const series = fc.uniqueArray(fc.integer({ min: 0, max: 30 }), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(series, fc.array(fc.nat(), { maxLength: 30 }), fc.boolean(), (instances, picks, rich) => {
       const plain = batchOf(
         instances.map((i) => labelsOf(`i${i}`)),

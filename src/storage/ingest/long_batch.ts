@@ -58,7 +58,7 @@ export class BatchCutter {
     }
     let exemplars = batch.exemplars ?? [];
     let seriesEnd = 0;
-    for (let from = 0; from < count; ) {
+    for (let from = 0; from < count;) {
       const { to, seriesFrom, seriesTo } = cutAt(batch, from, seriesEnd);
       if (to - from === count) {
         yield { from, batch };

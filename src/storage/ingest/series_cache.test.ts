@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { emptyTable } from '../../cluster/index.ts';
 import { RemoteWriteDecoder } from '../../formats/remote/index.ts';
 import { encodeRemoteWrite, encodeWriteRequest } from '../../formats/remote/testing/encode_write.ts';
@@ -51,11 +51,11 @@ test('a full series cache keeps its hits, and is replaced when other series keep
   assert.ok(Array.from({ length: 15 }).some(() => hitsOf(1000) > 50));
 });
 
-test('cached and uncached series keep their labels and reach their shards, also after later requests', () => {
+test('cached and uncached series keep their labels and reach their shards, also after later requests', async () => {
   const jobs = [{ job: 'j1', labels: ['id'], mixedUntilMs: 0 }];
   const table = { ...emptyTable(16), placement: { since: 1, jobs } };
   const requests = fc.array(fc.uniqueArray(fc.nat(60), { minLength: 1 }), { minLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(requests, fc.integer({ min: 5000, max: 15_000 }), (all, cacheBytes) => {
       const parts = all
         .map(senderWith(cacheBytes))
@@ -72,7 +72,7 @@ test('cached and uncached series keep their labels and reach their shards, also 
   );
 });
 
-test('a series only gets the reference that its present shard has given it, whenever the placement changes', () => {
+test('a series only gets the reference that its present shard has given it, whenever the placement changes', async () => {
   const tableOf = (version: number) => {
     const jobs = [{ job: 'j1', labels: version % 2 === 0 ? [] : ['id'], mixedUntilMs: 0 }];
     return { ...emptyTable(4 << (version >> 2)), placement: { since: version, jobs } };
@@ -109,7 +109,7 @@ test('a series only gets the reference that its present shard has given it, when
       else decoded.push(decoders.decode(sender, encodeWriteRequest(batchOf(one))));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 100 });
+  await fc.assert(property, { seed: 1, numRuns: 100 });
   assert.ok(hits > 0);
 });
 

@@ -73,7 +73,7 @@ export class SeriesRefs {
     /** By start. They are decoded at once, so that damaged bytes fail before anything is appended. */
     const unknown = new Map<number, { labels: Labels; keyStart: number; end: number }>();
     const labelsAt = (start: number): Labels => readLabels(reader.moveTo(bytes, start));
-    for (let id = -1; reader.remaining > 0; ) {
+    for (let id = -1; reader.remaining > 0;) {
       const start = reader.skip(reader.varint());
       const end = reader.offset;
       // The key leaves out the number of labels, which follows from the rest.

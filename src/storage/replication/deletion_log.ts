@@ -190,7 +190,7 @@ export class DeletionLog {
 
   async #propose(payload: Uint8Array, id: number, above: number, expiresAtMs: number): Promise<number> {
     const { cluster, clock } = this.#parts;
-    for (const endMs = clock.monotonicMs() + commitDeadlineMs; clock.monotonicMs() < endMs; ) {
+    for (const endMs = clock.monotonicMs() + commitDeadlineMs; clock.monotonicMs() < endMs;) {
       const last = Math.max(above, this.list.last, lastDeletionNumber(cluster.raft.keyed('deletion')));
       const number = Math.max(last + 1, this.#generation * deletionsPerGeneration + Math.ceil(clock.nowMs()));
       const key = deletionKey(number);

@@ -144,7 +144,7 @@ function rangesOf(
 ): StoredRange[] {
   const found = new Map<number, { toMs: number; contents: (string | undefined)[] }>();
   for (const { minTimeMs, maxTimeMs, content } of store.extents()) {
-    for (let timeMs = Math.max(0, minTimeMs); timeMs <= maxTimeMs; ) {
+    for (let timeMs = Math.max(0, minTimeMs); timeMs <= maxTimeMs;) {
       const { startMs, lengthMs } = spanAt(timeMs, nowMs);
       timeMs = startMs + lengthMs;
       if (timeMs <= (wanted.fromMs ?? 0) || startMs > (wanted.toMs ?? Infinity)) continue;

@@ -72,7 +72,7 @@ async function* samplesOf(
   range: TimeRange,
   pace: Pace,
 ): AsyncGenerator<SeriesColumns> {
-  for (let from = 0, size = groupSeriesMin; from < sorted.length; ) {
+  for (let from = 0, size = groupSeriesMin; from < sorted.length;) {
     const group = sorted.slice(from, from + size);
     let bytes = 1;
     for (const series of await selectExactly(store, group, range, pace)) {

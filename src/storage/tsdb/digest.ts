@@ -71,7 +71,7 @@ export const coverHistograms = (digests: Digests): boolean =>
 /** Adds the samples to the digests of their slices, or of longer ranges, each under the number of its first slice. */
 export function addBySlice(digests: Digests, series: Samples, unitMs: number = digestSliceMs): void {
   const { times, count } = series;
-  for (let from = 0; from < count; ) {
+  for (let from = 0; from < count;) {
     const startMs = Math.floor((times[from] as number) / unitMs) * unitMs;
     const to = lowerBound(times, from, count, startMs + unitMs);
     addSamples(digests, sliceAt(startMs), series, from, to);

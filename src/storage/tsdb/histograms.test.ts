@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import {
   compactInPlace,
@@ -25,18 +25,18 @@ const timesOf = (length: number): Float64Array =>
   Float64Array.from({ length }, (_, i) => i * 15_000 + (i % 3));
 
 /** Checks random series, each with a range of it that is not empty. */
-function check(
+async function check(
   lengthMax: number,
   numRuns: number,
   run: (samples: Samples, from: number, to: number) => void,
-): void {
+): Promise<void> {
   const number = fc.noBias(fc.nat());
   const property = fc.property(number, number, number, number, (seed, size, a, b) => {
     const length = 1 + (size % lengthMax);
     const from = a % length;
     run(histogramSeries(seed, length), from, from + 1 + (b % (length - from)));
   });
-  fc.assert(property, { numRuns, endOnFailure: true });
+  await fc.assert(property, { numRuns, endOnFailure: true });
 }
 
 function pageOf(histograms: HistogramColumn | undefined, length: number, format: DataFormat): Uint8Array {
@@ -51,8 +51,8 @@ function histogramsOfRecord(bytes: Uint8Array): string[] | undefined {
   return record.columns.histograms?.toArray().map(exactText);
 }
 
-test('a WAL record returns every field of its histograms, in both formats', () =>
-  check(60, 30, (samples, from, to) => {
+test('a WAL record returns every field of its histograms, in both formats', async () =>
+  await check(60, 30, (samples, from, to) => {
     const count = to - from;
     const histograms = PackedHistograms.of(samples).slice(from, to);
     const columns = {
@@ -65,8 +65,8 @@ test('a WAL record returns every field of its histograms, in both formats', () =
     assert.deepEqual(histogramsOfRecord(out.finish()), samples.slice(from, to).map(exactText));
   }));
 
-test('a page returns any range of its histograms, with or without buckets', () =>
-  check(1200, 6, (samples, from, to) => {
+test('a page returns any range of its histograms, with or without buckets', async () =>
+  await check(1200, 6, (samples, from, to) => {
     const page = openPage(pageOf(HistogramColumn.of(samples), samples.length, '0.6'));
     for (const skipsBuckets of [false, true])
       assertSamples(
@@ -76,8 +76,8 @@ test('a page returns any range of its histograms, with or without buckets', () =
       );
   }));
 
-test('the head returns any range of its histograms, across a snapshot and a flush', () =>
-  check(200, 30, (samples, from, to) => {
+test('the head returns any range of its histograms, across a snapshot and a flush', async () =>
+  await check(200, 30, (samples, from, to) => {
     const [packed, times] = [PackedHistograms.of(samples), timesOf(samples.length)];
     let head: HistogramSamples | undefined;
     for (let i = 0; i < samples.length; i++) {
@@ -98,8 +98,8 @@ test('the head returns any range of its histograms, across a snapshot and a flus
     for (const [k, column] of read.entries()) assertSamples(column, samples.slice(from, to), k === 1);
   }));
 
-test('equal histograms give equal digests and pages, whether they come from the head or from a page of either format', () =>
-  check(200, 20, (samples) => {
+test('equal histograms give equal digests and pages, whether they come from the head or from a page of either format', async () =>
+  await check(200, 20, (samples) => {
     const { length: count } = samples;
     const [given, packed, times] = [
       HistogramColumn.of(samples),
@@ -143,8 +143,8 @@ test('looking for a reset ends even if the zero threshold is NaN', () => {
   assertSamples(openPage(pageOf(HistogramColumn.of([odd, odd]), 2, '0.6')).histograms(0), [odd, odd]);
 });
 
-test('a scraped histogram loses exactly its empty buckets', () =>
-  check(40, 20, (samples) => {
+test('a scraped histogram loses exactly its empty buckets', async () =>
+  await check(40, 20, (samples) => {
     for (const one of samples)
       if (one?.isStale === false) assert.equal(exactText(one.compact()), exactText(compactInPlace(one)));
   }));
@@ -166,8 +166,8 @@ test('the histograms of a record, a page and a head snapshot of release 0.6.0 st
     );
 });
 
-test('damaged histograms decode or are refused as malformed', () => {
-  fc.assert(
+test('damaged histograms decode or are refused as malformed', async () => {
+  await fc.assert(
     fc.property(fc.nat(), (seed) => fuzzHistograms(seed, 30) > 0),
     { numRuns: 10, endOnFailure: true },
   );

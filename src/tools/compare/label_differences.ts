@@ -23,7 +23,7 @@ export function counterpartsOf(sides: Pair<readonly Labels[]>): Counterparts[] {
     sides[side].filter((labels) => !keys[1 - side]?.has(labels.key()));
   const agreed = new Set(namesOf(sides[0].filter((labels) => keys[1]?.has(labels.key()))));
   const found: Counterparts[] = [];
-  for (let rest: typeof sides = [onlyOn(0), onlyOn(1)]; rest[0].length > 0 && rest[1].length > 0; ) {
+  for (let rest: typeof sides = [onlyOn(0), onlyOn(1)]; rest[0].length > 0 && rest[1].length > 0;) {
     const pairs = candidatesOf(rest, agreed)
       .map((names) => pairedWithout(names, rest))
       .reduce((best, one) => (one.length > best.length ? one : best), []);

@@ -195,7 +195,7 @@ export async function lasting(
   const seconds = Math.ceil((endMs - clock.monotonicMs()) / 1000);
   if (seconds > 0)
     progress(`Waiting ${seconds} s to see whether differences in targets, rules or alerts last`);
-  for (let reports = first; ; ) {
+  for (let reports = first; ;) {
     const leftMs = Math.max(0, endMs - clock.monotonicMs());
     await delay(clock, Math.min(recheck.pauseMs, leftMs));
     reports = compareStates(await both(setting.servers, readState), setting, reports);

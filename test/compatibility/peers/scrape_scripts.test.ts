@@ -99,7 +99,7 @@ test('at every scrape of a misbehaving target the same is there as with a real P
   assert.ok(ours);
   const urls = [real.url, ours.url];
   const errors = new Map(urls.map((url) => [url, new Map<string, Set<string>>()]));
-  for (let isDone = false; !isDone; ) {
+  for (let isDone = false; !isDone;) {
     await delay(systemClock, pollMs, context.signal);
     for (const url of urls) await noteErrors(url, errors.get(url) ?? new Map());
     const counts = await Promise.all(urls.map(async (url) => (await timesOf(url, 'churning')).length));

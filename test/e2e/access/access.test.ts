@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_write.ts';
 import { waitMs } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
@@ -131,24 +131,22 @@ async function checkIsolation([first, second]: [TestNode, TestNode]): Promise<vo
       access.isScoped &&
       !changing.test(url),
   );
-  const requests = routes.flatMap(({ url }, seed) =>
-    fc
-      .sample(fc.tuple(queries, fc.constantFrom('namespace', '__name__', 'vault'), fc.boolean()), {
-        seed,
-        numRuns: /query(_range)?$/.test(url) ? 25 : 4,
-      })
-      .map(([[shape, selector], label, flag]) => {
-        const times = {
-          time: `${nowSeconds}`,
-          start: `${nowSeconds - 1_800}`,
-          end: `${nowSeconds}`,
-          step: '60',
-        };
-        const params = new URLSearchParams({ query: shape.replaceAll('$', selector), ...times });
-        if (flag || /series|federate/.test(url)) params.set('match[]', selector);
-        return { node: flag ? first : second, path: `${url.replace(/:\w+|\*/, label)}?${params}` };
-      }),
-  );
+  const cases = fc.tuple(queries, fc.constantFrom('namespace', '__name__', 'vault'), fc.boolean());
+  const requests: { node: typeof first; path: string }[] = [];
+  for (const [seed, { url }] of routes.entries()) {
+    const numRuns = /query(_range)?$/.test(url) ? 25 : 4;
+    for (const [[shape, selector], label, flag] of await fc.sample(cases, { seed, numRuns })) {
+      const times = {
+        time: `${nowSeconds}`,
+        start: `${nowSeconds - 1_800}`,
+        end: `${nowSeconds}`,
+        step: '60',
+      };
+      const params = new URLSearchParams({ query: shape.replaceAll('$', selector), ...times });
+      if (flag || /series|federate/.test(url)) params.set('match[]', selector);
+      requests.push({ node: flag ? first : second, path: `${url.replace(/:\w+|\*/, label)}?${params}` });
+    }
+  }
   const responses = async (user: string) => {
     const all = [];
     for (const { node, path } of requests) all.push({ path, ...(await send(node, path, as(user))) });

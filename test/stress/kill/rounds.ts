@@ -65,7 +65,7 @@ export async function killRounds({ rounds, engine, random, report }: KillOptions
   let blocksSeen = 0;
   // A slow machine writes too little to reach a flush. It gets a few more rounds, each twice as long.
   const isDue = (round: number): boolean => round < rounds + (blocksSeen === 0 ? extraRoundsMax : 0);
-  for (let round = 0; isDue(round); ) {
+  for (let round = 0; isDue(round);) {
     const path = await mkdtemp(join(tmpdir(), 'torchring-kill-'));
     const known: Knowledge = nothingKnown();
     try {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   compileFilter,
   containsPhrase,
@@ -10,13 +10,13 @@ import {
   seriesName,
 } from './matchers.ts';
 
-test('formatted matchers parse back, whatever their names and values contain', () => {
+test('formatted matchers parse back, whatever their names and values contain', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'an"\'\\\n\t{}=~!, ü') });
   const matcher = fc.record(
     { name: text, value: text, isRegex: fc.boolean(), isEqual: fc.boolean() },
     { noNullPrototype: true },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(matcher), (matchers) =>
       assert.deepEqual(parseFilter(`{${formatMatchers(matchers)}}`), { matchers, words: [] }),
     ),

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatDuration, formatRelative, parseDuration, parseTime } from './time.ts';
 
-test('formatted durations parse back', () => {
-  fc.assert(
+test('formatted durations parse back', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 1e11 }), (ms) => parseDuration(formatDuration(ms)) === ms),
     { seed: 1 },
   );

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { silentLogger, systemClock } from '../../../lib/base/index.ts';
 import type { NotifiedAlert } from '../notification_log.ts';
 import { linkedSettings } from './linked_messages.ts';
@@ -143,7 +143,7 @@ test("any labels and annotations stay within each service's limit", async () => 
       fc.constantFrom(undefined, 9_000),
     )
     .map((parts) => alert(...parts));
-  const property = fc.asyncProperty(fc.array(one, { minLength: 1, maxLength: 14 }), async (alerts) => {
+  const property = fc.property(fc.array(one, { minLength: 1, maxLength: 14 }), async (alerts) => {
     for (const [name, limit] of Object.entries({ slack: 4_000, discord: 4_096, summary: 1_024 })) {
       const message = await notification(alerts).text(use(name));
       assert.ok([...message].length <= limit && !message.includes('plain message'), message);

@@ -35,7 +35,7 @@ export async function telegramMessage(
   notification.warnTruncated(lengthMax);
   const total = notification.payload.alerts.length;
   let fitting: string | undefined;
-  for (let [min, max] = [1, Math.min(total - 1, alertsMax)]; min <= max; ) {
+  for (let [min, max] = [1, Math.min(total - 1, alertsMax)]; min <= max;) {
     const count = (min + max) >> 1;
     const text = (await notification.expandFirst(count, template, format)).trimEnd() + rest(total - count);
     if (text.length <= lengthMax) [fitting, min] = [text, count + 1];

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodedError, Registry, seededRandom, silentLogger, systemClock } from '../../../lib/base/index.ts';
 import { Labels, MatchType } from '../../../lib/model/index.ts';
 import { parseAlertmanagerConfig } from '../config.ts';
@@ -107,7 +107,7 @@ test('a refusal names the line and the field', () => {
   assert.throws(() => parse(text(), undefined, { a: '{{' }), /template_files: template: a:1/);
 });
 
-test('property: any document is refused with a reason, or survives being read and saved again', () => {
+test('property: any document is refused with a reason, or survives being read and saved again', async () => {
   const base = { route: { receiver: 'r' }, receivers: [{ name: 'r' }] };
   const withPayload = (payload: unknown) => ({
     receivers: [{ name: 'r', webhook_configs: [{ url: 'http://localhost/', payload }] }],
@@ -126,7 +126,7 @@ test('property: any document is refused with a reason, or survives being read an
     }
     assert.deepEqual(parse(JSON.stringify(first.config), first), first);
   };
-  fc.assert(fc.property(parts, check), { seed: 1, numRuns: 60 });
+  await fc.assert(fc.property(parts, check), { seed: 1, numRuns: 60 });
 });
 
 test('a placeholder keeps its secret wherever the receiver moves, but not in another field or for another destination', () => {

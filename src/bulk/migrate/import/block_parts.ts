@@ -171,7 +171,7 @@ export class BlockParts {
     range: TimeRange,
   ): Generator<SeriesEntry, undefined> {
     for (const piece of this.#lists.pieces(position * groupCount + group)) {
-      for (const list = new ByteReader(piece); list.remaining > 0; ) {
+      for (const list = new ByteReader(piece); list.remaining > 0;) {
         try {
           const entry = block.index.entry(list.varint(), list.varint(), range);
           if (entry.chunks.length > 0) yield entry;

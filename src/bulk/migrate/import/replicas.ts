@@ -77,7 +77,7 @@ function fill(first: Replica, other: Replica): Samples {
     let from = to;
     if (beforeMs - afterMs > gapIntervals * intervalMs) {
       while (other.timeMs(from) < afterMs + intervalMs / 2) from++;
-      for (to = from; other.timeMs(to) < beforeMs - intervalMs / 2; ) to++;
+      for (to = from; other.timeMs(to) < beforeMs - intervalMs / 2;) to++;
     }
     const [start, end] = isCounter && from < to ? withoutFalls(first, n, other, from, to) : [from, to];
     if (start === end) first.copyBetween(n - 1, n, Infinity, merged);

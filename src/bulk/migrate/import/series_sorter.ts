@@ -175,7 +175,7 @@ export class SeriesSorter {
 function split(pieces: Iterable<Uint8Array>, into: Spill, count: number): void {
   const partitions = new Map<number, number>();
   for (const piece of pieces) {
-    for (const cursor = new Cursor(piece); cursor.remaining > 0; ) {
+    for (const cursor = new Cursor(piece); cursor.remaining > 0;) {
       const start = cursor.at;
       const kind = cursor.byte();
       const ref = cursor.uvarint();
@@ -268,7 +268,7 @@ function gather(cursor: Cursor): Iterable<Gathered> {
 }
 
 function addChunks(payload: Buffer, samples: Samples): void {
-  for (const cursor = new Cursor(payload); cursor.remaining > 0; ) {
+  for (const cursor = new Cursor(payload); cursor.remaining > 0;) {
     const encoding = cursor.byte();
     readChunk(encoding, payload, cursor.take(cursor.uvarint()), cursor.at, samples);
   }

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ambiguousSlos,
   confinementOf,
@@ -249,7 +249,7 @@ test('a mistake in an SLO gets one error, at its line', () => {
   }
 });
 
-test('every document of an SLO file is read, and a damaged one gives an error or both groups', () => {
+test('every document of an SLO file is read, and a damaged one gives an error or both groups', async () => {
   const demo = readFileSync(
     new URL('../../../../deploy/compose/rules/shop-slo.yml', import.meta.url),
     'utf8',
@@ -266,7 +266,7 @@ test('every document of an SLO file is read, and a damaged one gives an error or
       if (!(error instanceof ConfigError)) throw error;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 200 });
+  await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
 test('a retention is named if it cuts off the period of any selector', () => {

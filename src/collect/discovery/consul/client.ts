@@ -45,7 +45,7 @@ export class ConsulClient {
     const { clock, random, metrics } = this.#deps;
     const health = new ProviderHealth('consul', this.#deps);
     let index = 0;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       const startedMs = clock.monotonicMs();
       try {
         const headers = await this.#credentials();

@@ -17,15 +17,7 @@ export const objectKey = (name: string, namespace?: string): string =>
   namespace ? `${namespace}/${name}` : name;
 
 export type Kind =
-  | 'node'
-  | 'namespace'
-  | 'pod'
-  | 'service'
-  | 'endpoints'
-  | 'endpointslice'
-  | 'ingress'
-  | 'replicaset'
-  | 'job';
+  'node' | 'namespace' | 'pod' | 'service' | 'endpoints' | 'endpointslice' | 'ingress' | 'replicaset' | 'job';
 
 export interface RoleContext {
   /** Whether a node selector restricts the pods. */

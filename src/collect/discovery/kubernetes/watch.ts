@@ -136,7 +136,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { clock, random } = this.#deps;
-    for (let failures = 0; !signal.aborted; ) {
+    for (let failures = 0; !signal.aborted;) {
       try {
         if (this.#resourceVersion === undefined) await this.#list(signal);
         while (!signal.aborted) {

@@ -255,7 +255,7 @@ function quoted(bytes: string): string {
   const whole = decoded(bytes);
   if (whole !== undefined) return quoteGo(whole);
   let text = '';
-  for (let i = 0; i < bytes.length; ) {
+  for (let i = 0; i < bytes.length;) {
     const size = [1, 2, 3, 4].find((length) => decoded(bytes.slice(i, i + length)) !== undefined);
     if (size === undefined) text += `\\x${bytes.charCodeAt(i).toString(16)}`;
     else text += quoteGo(decoded(bytes.slice(i, i + size)) ?? '').slice(1, -1);

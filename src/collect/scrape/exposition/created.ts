@@ -40,7 +40,7 @@ export class CreatedTimes {
   collect(body: Uint8Array, at: number, type: string): void {
     this.#timeOf.clear();
     if (!hasStartTimes(type)) return;
-    for (let start = at; start < body.length; ) {
+    for (let start = at; start < body.length;) {
       if (body[start] === hash) return;
       const end = lineEnd(body, start);
       if (mayBeCreated(body, start, end)) this.#note(body, start, end, type);

@@ -85,7 +85,7 @@ export class ExpositionTemplate {
     const counts = { scraped: 0, kept: 0 };
     const neighbours = new Neighbours(body);
     let [nextKnown, lastAt, lastEnd] = [0, 0, 0];
-    for (let at = 0; at < body.length; ) {
+    for (let at = 0; at < body.length;) {
       if (body[at] === hash) {
         const end = lineEnd(body, at);
         const line = lines.lineOf(body, at, end);
@@ -126,7 +126,7 @@ export class ExpositionTemplate {
     const view = new DataView(body.buffer, body.byteOffset, body.byteLength);
     if (ends.length < this.scraped) ends = new Uint32Array(this.scraped * 2);
     let [at, lastAt, middleAt, sample, kept, line] = [0, 0, 0, 0, 0, 0];
-    for (let i = 0; i < marks.length; ) {
+    for (let i = 0; i < marks.length;) {
       const mark = marks[i++] as number;
       if (mark >= comment) {
         let end: number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodedError } from '../../../lib/base/index.ts';
 import { ExpositionError } from '../errors.ts';
 import { RecordingSink, readAll } from '../testing/fixtures.ts';
@@ -107,8 +107,8 @@ test('errors name the line and the reason', () => {
   assert.throws(() => readAll(TextReader, invalid, new RecordingSink()), /invalid UTF-8 label value/);
 });
 
-test('every finite float that is written is read back bit for bit', () => {
-  fc.assert(
+test('every finite float that is written is read back bit for bit', async () => {
+  await fc.assert(
     fc.property(
       fc.double({ noNaN: true, min: -1e307, max: 1e307 }),
       fc.integer({ min: 0, max: 20 }),
@@ -125,7 +125,7 @@ test('every finite float that is written is read back bit for bit', () => {
   );
 });
 
-test('arbitrary bytes never crash or hang, in either format', () => {
+test('arbitrary bytes never crash or hang, in either format', async () => {
   const piece = fc.oneof(
     fc.constantFrom(
       'a',
@@ -153,7 +153,7 @@ test('arbitrary bytes never crash or hang, in either format', () => {
     fc.uint8Array({ maxLength: 200 }),
     fc.array(piece, { maxLength: 60 }).map((parts) => encode(parts.join(''))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, (body) => {
       for (const Reader of [TextReader, OpenMetricsReader]) {
         try {

@@ -60,7 +60,7 @@ export class IndexFile {
   *scan(range: TimeRange, onDamage: (reason: string) => void): Generator<SeriesEntry> {
     const alignment = this.#alignment;
     let isSearching = false;
-    for (let next = this.#seriesStart; ; ) {
+    for (let next = this.#seriesStart; ;) {
       const offset = Math.ceil(next / alignment) * alignment;
       if (offset >= this.#seriesEnd) return;
       next = offset + 1;

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { damageText } from '../errors.ts';
 import { readAggregateChunk } from './aggregate_chunk.ts';
 
-test('a raw chunk in a downsampled block is read, and any other bytes are only damage', () => {
+test('a raw chunk in a downsampled block is read, and any other bytes are only damage', async () => {
   const oneSample = Uint8Array.of(0, 1, 10, 0x3f, 0xf0, 0, 0, 0, 0, 0, 0);
   assert.deepEqual(readAggregateChunk(1, oneSample, 0, oneSample.length).windows, [
     { timeMs: 5, count: 1, sum: 1, min: 1, max: 1, total: 1 },
@@ -21,5 +21,5 @@ test('a raw chunk in a downsampled block is read, and any other bytes are only d
       damageText(error);
     }
   });
-  fc.assert(isRead, { seed: 1, numRuns: 1000 });
+  await fc.assert(isRead, { seed: 1, numRuns: 1000 });
 });

@@ -23,7 +23,7 @@ const window = new FileWindow(256 * 1024);
  */
 export function* headChunks(file: SourceFile): Generator<HeadChunk> {
   try {
-    for (let offset = fileHeaderBytes; offset < file.size; ) {
+    for (let offset = fileHeaderBytes; offset < file.size;) {
       const header = window.upTo(file, offset, chunkHeaderBytesMax);
       const [ref, minMs, maxMs] = [header.int64(), header.int64(), header.int64()];
       const encoding = header.byte();

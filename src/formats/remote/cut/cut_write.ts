@@ -13,7 +13,7 @@ export function cutWrite(request: Uint8Array, choice: PartChoice): Parts {
   const reader = new ProtoReader(request);
   const chooser = new PartChooser(reader, choice);
   const ranges = new PartRanges();
-  for (const end = reader.length; reader.at < end; ) {
+  for (const end = reader.length; reader.at < end;) {
     const start = reader.at;
     const tag = reader.tag(end);
     let part = ownPart;
@@ -60,7 +60,7 @@ class PartChooser {
     const view = this.#view;
     const target = this.#target;
     const targetHead = view.getInt32(target.start, true);
-    for (let at = start, last = end - target.length; at <= last; ) {
+    for (let at = start, last = end - target.length; at <= last;) {
       // A label's tag and length, and more.
       const head = view.getInt32(at, true);
       if (head === targetHead && target.isAt(view, at)) return true;
@@ -79,7 +79,7 @@ class PartChooser {
     let targetStart = end;
     labels.clear();
     this.#target.set(0, 0);
-    for (let at = start; at + labelBytesMin <= end && bytes[at] === seriesLabel; ) {
+    for (let at = start; at + labelBytesMin <= end && bytes[at] === seriesLabel;) {
       const labelStart = at;
       const low = bytes[at + 1] as number;
       const nameStart = at + 4 + (low >> 7);

@@ -23,7 +23,7 @@ export function cutWrite2(request: Uint8Array, choice: PartChoice): Parts {
   const series = new SeriesParts(reader, symbols, choice);
   const ranges = new PartRanges();
   reader.seek(0);
-  for (const end = reader.length; reader.at < end; ) {
+  for (const end = reader.length; reader.at < end;) {
     const start = reader.at;
     const tag = reader.tag(end);
     if (tag === requestSeries) ranges.add(series.partOf(reader.window(end)), start, reader.at);
@@ -38,7 +38,7 @@ class Symbols {
   readonly ends: number[] = [];
 
   constructor(reader: ProtoReader) {
-    for (const end = reader.length; reader.at < end; ) {
+    for (const end = reader.length; reader.at < end;) {
       const tag = reader.tag(end);
       if (tag === requestSymbol) {
         checkSymbolCount(this.starts.length);
@@ -76,7 +76,7 @@ class SeriesParts {
     while (reader.at < end) {
       const tag = reader.tag(end);
       if (tag === labelRefs)
-        for (const listEnd = reader.window(end); reader.at < listEnd; ) this.#readRef(listEnd);
+        for (const listEnd = reader.window(end); reader.at < listEnd;) this.#readRef(listEnd);
       else if (tag === labelRef) this.#readRef(end);
       else reader.skip(tag, end);
     }
@@ -114,7 +114,7 @@ class Renumbering {
     this.#numberOf(0);
     for (let at = 0; at < ranges.length; at += 2) {
       const end = ranges[at + 1] as number;
-      for (reader.seek(ranges[at] as number); reader.at < end; )
+      for (reader.seek(ranges[at] as number); reader.at < end;)
         this.#writeMessage(into, reader.tag(end), reader.window(end), 'series');
     }
     for (const ref of this.#used) {

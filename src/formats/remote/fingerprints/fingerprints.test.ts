@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RemoteWriteDecoder } from '../decode_write.ts';
 import { uncompressWrite } from '../snappy.ts';
 import { pushedBody } from '../testing/pushed_bodies.ts';
@@ -51,7 +51,7 @@ test('a fingerprint is SipHash-1-3, and depends on the key, the length and every
   assert.equal(new Set(all).size, all.length);
 });
 
-test('a part with fingerprints and the missing labels says what the part says, whatever the cache holds', () => {
+test('a part with fingerprints and the missing labels says what the part says, whatever the cache holds', async () => {
   const requests = fc.array(fc.array(fc.nat(80), { maxLength: 40, size: 'max' }), { minLength: 6 });
   let savedBytes = 0;
   const property = fc.property(requests, fc.constantFrom(12_000, 1e9), (all, cacheBytes) => {
@@ -68,7 +68,7 @@ test('a part with fingerprints and the missing labels says what the part says, w
       savedBytes += part.length - sent.length;
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
   assert.ok(savedBytes > 0);
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { deltaStartTime, isStaleNaN, isStartZero, type WriteBatch } from '../../../lib/model/index.ts';
 import { RemoteRequestError } from '../errors.ts';
 import { readOtlpBody } from './body.ts';
@@ -315,7 +315,7 @@ test('compressed bodies are bounded, and what is no OTLP is refused with a reaso
   await refused(encodeOtlp(deep), false, false, 'message_malformed');
 });
 
-test('arbitrary and damaged bytes give metrics or a coded error', () => {
+test('arbitrary and damaged bytes give metrics or a coded error', async () => {
   const good = encodeOtlp(
     request(
       [
@@ -334,7 +334,7 @@ test('arbitrary and damaged bytes give metrics or a coded error', () => {
     }
   };
   const damage = fc.tuple(fc.nat({ max: good.length - 1 }), fc.nat({ max: 255 }));
-  fc.assert(
+  await fc.assert(
     fc.property(damage, fc.uint8Array({ maxLength: 40 }), ([at, byte], noise) => {
       const bytes = good.slice();
       bytes[at] = byte;

@@ -63,7 +63,7 @@ export class Point {
     const names = fieldNames[kind];
     this.#clear();
     attributes.key.reset();
-    for (const end = enter(reader, at); reader.at < end; ) {
+    for (const end = enter(reader, at); reader.at < end;) {
       const tag = reader.tag(end);
       const name = names[tag >> 3];
       if (name === undefined) reader.skip(tag, end);
@@ -104,11 +104,10 @@ export class Point {
         this.hasSum = true;
         break;
       case 'bucketCounts':
-        for (const to = listEnd(reader, tag, end); reader.at < to; )
-          this.values.push(fixedCount(reader, end));
+        for (const to = listEnd(reader, tag, end); reader.at < to;) this.values.push(fixedCount(reader, end));
         break;
       case 'explicitBounds':
-        for (const to = listEnd(reader, tag, end); reader.at < to; ) this.bounds.push(reader.float(end));
+        for (const to = listEnd(reader, tag, end); reader.at < to;) this.bounds.push(reader.float(end));
         break;
       case 'flags':
         reader.varint64(end);
@@ -153,7 +152,7 @@ function readBuckets(reader: ProtoReader, end: number, buckets: Buckets): void {
     if (tag === offsetTag) buckets.offset = signed32(reader, end);
     else if (tag >> 3 !== bucketCountsNumber) reader.skip(tag, end);
     else
-      for (const to = listEnd(reader, tag, end); reader.at < to; ) buckets.counts.push(reader.unsigned(end));
+      for (const to = listEnd(reader, tag, end); reader.at < to;) buckets.counts.push(reader.unsigned(end));
   }
 }
 

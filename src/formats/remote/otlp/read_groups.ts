@@ -22,7 +22,7 @@ export function enter(reader: ProtoReader, at: number): number {
 
 export function readRequest(reader: ProtoReader): number[] {
   const resources: number[] = [];
-  for (const end = reader.length; reader.at < end; ) {
+  for (const end = reader.length; reader.at < end;) {
     const tag = reader.tag(end);
     if (tag === resourceTag) resources.push(reader.at);
     reader.skip(tag, end);
@@ -34,7 +34,7 @@ export function readRequest(reader: ProtoReader): number[] {
 export function readGroup(reader: ProtoReader, at: number, own: Part): number[] {
   const children: number[] = [];
   own.key.reset();
-  for (const end = enter(reader, at); reader.at < end; ) {
+  for (const end = enter(reader, at); reader.at < end;) {
     const tag = reader.tag(end);
     if (tag === childTag) {
       children.push(reader.at);
@@ -49,7 +49,7 @@ export function readMetric(reader: ProtoReader, at: number, own: Part): number[]
   const { key } = own;
   let data: MetricData | undefined;
   key.reset();
-  for (const end = enter(reader, at); reader.at < end; ) {
+  for (const end = enter(reader, at); reader.at < end;) {
     const tag = reader.tag(end);
     if (dataTags.includes(tag)) {
       // In protobuf, a message that comes again is merged, and another member of a oneof replaces it.

@@ -48,7 +48,7 @@ export function* frames(
   for (const one of series) {
     const labels = withExternalLabels(one.labels.flat, externalLabels);
     const words = new Uint32Array(one.values.buffer, one.values.byteOffset, one.values.length * 2);
-    for (let at = 0; at < one.timestamps.length; ) {
+    for (let at = 0; at < one.timestamps.length;) {
       writer.reset();
       const start = writer.open(responseSeries);
       writeLabels(writer, seriesLabel, labels);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ChunkedReadResponseSchema,
   ReadRequestSchema,
@@ -43,7 +43,7 @@ const chunkOf = (times: Float64Array, histograms: FloatHistogram[]): Uint8Array 
 const mayFollow = (...pair: FloatHistogram[]): boolean =>
   encodeHistogramChunk(Float64Array.of(1, 2), HistogramColumn.of(pair), 0, 2).end === 2;
 
-test('a chunk has every time and every bit of every value', () => {
+test('a chunk has every time and every bit of every value', async () => {
   const bits = fc.oneof(
     fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
     fc.constantFrom(0n, 1n << 63n, 0x7ff0000000000002n, 0x7ff8000000000001n),
@@ -56,7 +56,7 @@ test('a chunk has every time and every bit of every value', () => {
     fc.integer({ min: 1, max: 40_000 }),
     fc.integer({ min: 1, max: 2 ** 40 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.integer({ min: -1e12, max: 2e12 }),
       fc.array(fc.tuple(gap, bits), { minLength: 1, maxLength: 130 }),
@@ -226,7 +226,7 @@ test('requests that can not be answered say why', () => {
   refused(request({ queries: Array.from({ length: 1001 }, () => ({})) }), 'request_too_large');
 });
 
-test('arbitrary and damaged requests give queries or a coded error', () => {
+test('arbitrary and damaged requests give queries or a coded error', async () => {
   const good = toBinary(
     ReadRequestSchema,
     create(ReadRequestSchema, {
@@ -236,7 +236,7 @@ test('arbitrary and damaged requests give queries or a coded error', () => {
       acceptedResponseTypes: [1],
     }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat({ max: good.length - 1 }),
       fc.nat({ max: 255 }),

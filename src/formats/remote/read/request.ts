@@ -70,7 +70,7 @@ export function decodeReadRequest(
       queries.push(readQuery(reader, reader.window(end), externalLabels));
     } else if (tag === requestType) accept(end);
     else if (tag === requestTypes)
-      for (const listEnd = reader.window(end); reader.at < listEnd; ) accept(listEnd);
+      for (const listEnd = reader.window(end); reader.at < listEnd;) accept(listEnd);
     else reader.skipUnknown(tag, end, knownFields.readRequest);
   }
   return { queries, responseType: negotiated(accepted) };

@@ -56,7 +56,7 @@ export function compressPortably(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 }
 
 function writeLiterals(writer: ByteWriter, bytes: Uint8Array, from: number, to: number): void {
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const length = Math.min(to - at, literalBytesMax);
     writer.u8(Math.min(length - 1, shortLiteralBytesMax) << 2);
     if (length > shortLiteralBytesMax) writer.u8(length - 1);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { uncompress } from 'snappyjs';
 import { CodedError } from '../errors.ts';
 import { seededRandom } from '../random.ts';
@@ -10,12 +10,12 @@ import { SnappySizeError, snappyUncompress } from './uncompress.ts';
 const sizeMax = 1 << 20;
 
 for (const compress of [snappyCompress, compressPortably])
-  test(`this decoder and another read the output of ${compress.name}`, () => {
+  test(`this decoder and another read the output of ${compress.name}`, async () => {
     // Few distinct bytes, so that copies of all kinds occur.
     const bytes = fc
       .tuple(fc.uint8Array({ max: 3, minLength: 0, maxLength: 3000 }), fc.nat({ max: 40 }))
       .map(([unit, times]) => new Uint8Array(Array.from({ length: times + 1 }, () => [...unit]).flat()));
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, (input) => {
         const compressed = compress(input);
         assert.deepEqual(snappyUncompress(compressed, sizeMax), input);
@@ -83,7 +83,7 @@ test('elements that leave the input or the output are refused by name', () => {
   }
 });
 
-test('arbitrary and damaged bytes give a coded error or bytes of the size announced', () => {
+test('arbitrary and damaged bytes give a coded error or bytes of the size announced', async () => {
   const damaged = fc
     .tuple(fc.uint8Array({ max: 7, maxLength: 300 }), fc.nat(), fc.nat({ max: 255 }), fc.nat())
     .map(([input, at, byte, end]) => {
@@ -91,7 +91,7 @@ test('arbitrary and damaged bytes give a coded error or bytes of the size announ
       block[at % block.length] = byte;
       return block.slice(0, 1 + (end % block.length));
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), damaged), (input) => {
       try {
         snappyUncompress(input, 100_000);

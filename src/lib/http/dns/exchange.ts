@@ -118,7 +118,7 @@ function queryOverTcp({ host, port }: DnsServer, query: Buffer, { close, done, f
   length.writeUInt16BE(query.length);
   socket.write(Buffer.concat([length, query]));
   let received: Buffer = Buffer.alloc(0);
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     // At most what the length in front can say, and one chunk.
     received = Buffer.concat([received, chunk]);
     if (received.length < 2 || received.length < 2 + received.readUInt16BE(0)) return;

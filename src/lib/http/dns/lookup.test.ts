@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemClock } from '../../base/index.ts';
 import { requestErrorText } from '../request_error.ts';
 import { type DnsTestServer, startDnsServer, type Zone } from '../testing/dns_server.ts';
@@ -218,7 +218,7 @@ test('a file is parsed once for each change', async (context) => {
   assert.deepEqual(parsed, ['a', 'bb', '']);
 });
 
-test('resolv.conf is read as forgivingly as by Go', () => {
+test('resolv.conf is read as forgivingly as by Go', async () => {
   const text =
     '; x\r\nnameserver ::1 # y\r\nnameserver dns\nnameserver\ndomain a\nsearch b c\ndomain\noptions ndots:99 odd\noptions timeout:x attempts:3z rotate';
   assert.deepEqual(parseResolvConf(text), {
@@ -243,5 +243,5 @@ test('resolv.conf is read as forgivingly as by Go', () => {
     const { servers, timeoutMs, attempts } = parseResolvConf(words.join(''));
     return servers.length > 0 && timeoutMs >= 1_000 && attempts >= 1;
   };
-  fc.assert(fc.property(fc.array(word), isUsable));
+  await fc.assert(fc.property(fc.array(word), isUsable));
 });

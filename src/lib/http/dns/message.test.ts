@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DnsError } from './errors.ts';
 import { decodeAnswers, decodeHeader, encodeQuery, isAnswerTo } from './message.ts';
 
@@ -11,8 +11,8 @@ test('a name beyond what DNS takes is refused before anything is sent', () => {
   assert.equal(encodeQuery(1, 'a\\.b\\065.', 'A', false).toString('latin1', 12, 18), '\x04a.bA\0');
 });
 
-test('no bytes make reading an answer hang or throw anything but a DNS error', () => {
-  fc.assert(
+test('no bytes make reading an answer hang or throw anything but a DNS error', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 80 }), fc.nat(40), (bytes, records) => {
       const message = Buffer.concat([
         Buffer.from('00018180000100', 'hex'),

@@ -79,7 +79,7 @@ export async function startDnsServer(zone: Zone, host = '127.0.0.1', port = 0): 
 
 function serveConnection(socket: Socket, response: (query: Buffer) => Buffer | undefined): void {
   socket.on('error', () => socket.destroy());
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     const reply = response(chunk.subarray(2));
     if (reply === undefined) return;
     const length = Buffer.alloc(2);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError } from '../../base/index.ts';
 import { CounterResetHint } from '../histogram/fields.ts';
 import { FloatHistogram } from '../histogram/float_histogram.ts';
@@ -20,8 +20,8 @@ const sample = fc.tuple(
   fc.bigInt({ min: 0n, max: 2n ** 64n - 1n }),
 );
 
-test('property: every sample comes back with its labels, time and bits', () => {
-  fc.assert(
+test('property: every sample comes back with its labels, time and bits', async () => {
+  await fc.assert(
     fc.property(fc.array(sample, { maxLength: 150 }), (samples) => {
       const builder = new WriteBatchBuilder();
       for (const [of, timeMs, bits] of samples) {
@@ -81,8 +81,8 @@ const anySample = fc.record({
 const exemplar = fc.record({ of: labels, labels, value: fc.double(), timestampMs: timeMs });
 const metadata = fc.record({ metric: text, type: text, unit: text, help: text }, { noNullPrototype: true });
 
-test('property: histograms, start times, exemplars and metadata come back, and only where there are any', () => {
-  fc.assert(
+test('property: histograms, start times, exemplars and metadata come back, and only where there are any', async () => {
+  await fc.assert(
     fc.property(
       fc.array(anySample, { maxLength: 150 }),
       fc.array(exemplar, { maxLength: 5 }),
@@ -152,10 +152,10 @@ function fullBatch(): WriteBatch {
   return builder.finish();
 }
 
-test('property: damaged bytes are refused as such or read as some batch, never worse', () => {
+test('property: damaged bytes are refused as such or read as some batch, never worse', async () => {
   const bytes = encodeWriteBatch(fullBatch());
   const damage = fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(damage, fc.nat(bytes.length), (changes, length) => {
       const damaged = bytes.slice(0, length);
       for (const [at, value] of changes) if (at < length) damaged[at] = value;

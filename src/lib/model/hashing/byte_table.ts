@@ -152,7 +152,7 @@ export class ByteTable {
     if (this.#arenaUsed + end - start > this.#arena.length) this.#growArena(end - start);
     const arena = this.#arena;
     if (end - start > loopBytesMax) arena.set(body.subarray(start, end), this.#arenaUsed);
-    else for (let from = start, to = this.#arenaUsed; from < end; ) arena[to++] = body[from++] as number;
+    else for (let from = start, to = this.#arenaUsed; from < end;) arena[to++] = body[from++] as number;
     this.#arenaUsed += end - start;
     this.#offsets[id + 1] = this.#arenaUsed;
     this.#hashes[id] = hash;

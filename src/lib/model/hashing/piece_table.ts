@@ -49,7 +49,7 @@ export class PieceTable {
   /** The id of the key `body[start, end)`, or -1. */
   find(body: Uint8Array, start: number, end: number): number {
     numbers.reset();
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const to = this.#pieceEnd(body, at, end);
       const piece = this.#pieces.find(body, at, to);
       if (piece < 0) return -1;
@@ -62,7 +62,7 @@ export class PieceTable {
   /** Adds a key that is not there; its id is the former size. */
   add(body: Uint8Array, start: number, end: number): number {
     numbers.reset();
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const to = this.#pieceEnd(body, at, end);
       const known = this.#pieces.find(body, at, to);
       numbers.varint(known < 0 ? this.#pieces.add(body, at, to) : known);
@@ -78,7 +78,7 @@ export class PieceTable {
     const { bytes } = keys;
     const end = keys.startOf(id + 1);
     let to = at;
-    for (let i = keys.startOf(id); i < end && to >= 0; ) {
+    for (let i = keys.startOf(id); i < end && to >= 0;) {
       let byte = bytes[i++] as number;
       let piece = byte & 0x7f;
       for (let shift = 7; byte >= 0x80; shift += 7) {

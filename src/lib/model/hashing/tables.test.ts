@@ -1,50 +1,55 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TextCache } from '../text/text_cache.ts';
 import { ByteTable } from './byte_table.ts';
 import { PieceTable } from './piece_table.ts';
 
-test('a table of bytes behaves as a map does, also after keys are dropped, and after a rest', () => {
+test('a table of bytes behaves as a map does, also after keys are dropped, and after a rest', async () => {
   const keys = fc.array(fc.uint8Array({ maxLength: 6, max: 2 }), { maxLength: 60 });
-  fc.assert(
-    fc.property(keys, fc.integer(), fc.infiniteStream(fc.boolean()), (list, seed, rests) => {
-      let table = new ByteTable(seed);
-      const model = new Map<string, number>();
-      const check = (): void => {
-        for (const key of list) {
-          if (rests.next().value === true) table.rest();
-          const found = table.find(key, 0, key.length);
-          assert.equal(found, model.get(key.toString()) ?? -1);
-          if (found >= 0) assert.deepEqual([...table.key(found)], [...key]);
-          const body = Uint8Array.of(9, ...key);
-          for (let id = 0; id < table.size; id++) {
-            const end = table.matchEnd(id, body, 1);
-            assert.equal(table.matchEndIn(id, new DataView(body.buffer), 1), end);
-            if (id === found) assert.equal(end, body.length);
+  await fc.assert(
+    fc.property(
+      keys,
+      fc.integer(),
+      fc.iterator(fc.boolean(), { minLength: Infinity }),
+      (list, seed, rests) => {
+        let table = new ByteTable(seed);
+        const model = new Map<string, number>();
+        const check = (): void => {
+          for (const key of list) {
+            if (rests.next().value === true) table.rest();
+            const found = table.find(key, 0, key.length);
+            assert.equal(found, model.get(key.toString()) ?? -1);
+            if (found >= 0) assert.deepEqual([...table.key(found)], [...key]);
+            const body = Uint8Array.of(9, ...key);
+            for (let id = 0; id < table.size; id++) {
+              const end = table.matchEnd(id, body, 1);
+              assert.equal(table.matchEndIn(id, new DataView(body.buffer), 1), end);
+              if (id === found) assert.equal(end, body.length);
+            }
           }
+          assert.equal(table.size, model.size);
+        };
+        for (const key of list) {
+          if (model.has(key.toString())) continue;
+          if (rests.next().value === true) table.rest();
+          model.set(key.toString(), table.add(key, 0, key.length));
         }
-        assert.equal(table.size, model.size);
-      };
-      for (const key of list) {
-        if (model.has(key.toString())) continue;
-        if (rests.next().value === true) table.rest();
-        model.set(key.toString(), table.add(key, 0, key.length));
-      }
-      check();
-      table = table.retain((id) => id % 3 !== 0);
-      const kept = [...model].filter(([, id]) => id % 3 !== 0);
-      model.clear();
-      for (const [index, [key]] of kept.entries()) model.set(key, index);
-      check();
-    }),
+        check();
+        table = table.retain((id) => id % 3 !== 0);
+        const kept = [...model].filter(([, id]) => id % 3 !== 0);
+        model.clear();
+        for (const [index, [key]] of kept.entries()) model.set(key, index);
+        check();
+      },
+    ),
     { numRuns: 200 },
   );
 });
 
-test('a table of pieces behaves as one of whole keys does', () => {
+test('a table of pieces behaves as one of whole keys does', async () => {
   const text = fc.string({ unit: fc.constantFrom('abcdefgh', '{', ',', 'a'), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 40 }), fc.integer(), (list, seed) => {
       const keys = list.map((key) => new TextEncoder().encode(key));
       let pieces = new PieceTable(seed);

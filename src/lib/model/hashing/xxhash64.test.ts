@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hashMod, hashModulusMax, hashToBigInt, xxHash64, xxHash64Bytes, xxHash64Words } from './xxhash64.ts';
 
 const prime1 = 0x9e3779b185ebca87n;
@@ -54,20 +54,20 @@ test('published values come out', () => {
   for (const [text, hash] of cases) assert.equal(xxHash64Bytes(utf8.encode(text)), hash, text);
 });
 
-test('property: agrees with the specification in arbitrary precision', () => {
+test('property: agrees with the specification in arbitrary precision', async () => {
   const extreme = fc.constantFrom(0, 1, 0x7f, 0x80, 0xff);
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 150 }),
     fc.array(extreme, { maxLength: 80 }).map((values) => Uint8Array.from(values)),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (input) => assert.equal(xxHash64Bytes(input), bySpecification(input))),
     { numRuns: 1000 },
   );
 });
 
-test('property: strings hash as their UTF-8, each followed by 0xff', () => {
-  fc.assert(
+test('property: strings hash as their UTF-8, each followed by 0xff', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'grapheme', maxLength: 40 }), { maxLength: 12 }), (strings) => {
       const bytes = strings.flatMap((text) => [...utf8.encode(text), 0xff]);
       assert.equal(xxHash64(strings), bySpecification(Uint8Array.from(bytes)));
@@ -75,9 +75,9 @@ test('property: strings hash as their UTF-8, each followed by 0xff', () => {
   );
 });
 
-test('property: the modulus is that of the unsigned hash', () => {
+test('property: the modulus is that of the unsigned hash', async () => {
   const modulus = fc.oneof(fc.integer({ min: 1, max: 4096 }), fc.integer({ min: 1, max: hashModulusMax }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), modulus, (text, by) => {
       const words = xxHash64Words([text]);
       assert.equal(hashMod(words, by), Number(hashToBigInt(words) % BigInt(by)));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { bucketBound, exponentialBound, intersectBounds, targetIndex } from './bounds.ts';
 
 test('bounds are those that every Prometheus shows, to the last digit', () => {
@@ -40,9 +40,9 @@ test('powers of two are exact', () => {
   for (let i = 0; i < 1024; i++, power *= 2) assert.equal(exponentialBound(i, 0), power);
 });
 
-test('property: bounds rise, and are near the exact power', () => {
+test('property: bounds rise, and are near the exact power', async () => {
   const schema = fc.integer({ min: -4, max: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(schema, fc.double({ min: -1000, max: 1000, noNaN: true }), (n, exponent) => {
       const index = Math.floor(exponent * 2 ** n);
       const bound = exponentialBound(index, n);
@@ -52,9 +52,9 @@ test('property: bounds rise, and are near the exact power', () => {
   );
 });
 
-test('property: a bucket lies inside the bucket it is merged into', () => {
+test('property: a bucket lies inside the bucket it is merged into', async () => {
   const schemas = fc.tuple(fc.integer({ min: -4, max: 8 }), fc.integer({ min: -4, max: 8 }));
-  fc.assert(
+  await fc.assert(
     fc.property(schemas, fc.integer({ min: -3000, max: 3000 }), ([a, b], index) => {
       const [from, to] = [Math.max(a, b), Math.min(a, b)];
       const target = targetIndex(index, from, to);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { isResetSince, plus } from '../testing/histogram_objects.ts';
 import { readHistogram, writeHistogram } from './codec.ts';
@@ -46,8 +46,8 @@ const custom = fc.record({
   zeroCount: fc.constantFrom(0, 0, Number.NaN, -0),
 });
 
-test('property: a histogram comes back in all its fields', () => {
-  fc.assert(
+test('property: a histogram comes back in all its fields', async () => {
+  await fc.assert(
     fc.property(fc.oneof(exponential, custom), (fields) => {
       const histogram = new FloatHistogram(fields);
       const reader = new ByteReader(bytesOf(histogram));
@@ -57,7 +57,7 @@ test('property: a histogram comes back in all its fields', () => {
   );
 });
 
-test('property: damaged bytes are refused as such or read as some histogram, and every operation on it ends', () => {
+test('property: damaged bytes are refused as such or read as some histogram, and every operation on it ends', async () => {
   const bytes = bytesOf(
     new FloatHistogram({
       zeroThreshold: 0.5,
@@ -69,7 +69,7 @@ test('property: damaged bytes are refused as such or read as some histogram, and
   );
   const whole = readHistogram(new ByteReader(bytes));
   const damage = fc.array(fc.tuple(fc.nat(bytes.length - 1), fc.nat(255)), { maxLength: 4 });
-  fc.assert(
+  await fc.assert(
     fc.property(damage, (changes) => {
       const damaged = bytes.slice();
       for (const [at, value] of changes) damaged[at] = value;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HistogramError } from '../errors.ts';
 import { areEqual, isResetSince, minus, plus, rowOf } from '../testing/histogram_objects.ts';
 import { exponentialBound } from './bounds.ts';
@@ -141,8 +141,8 @@ test('a bucket that reaches into the zero bucket is shown as ending at its thres
   ]);
 });
 
-test('property: spans and indices describe each other', () => {
-  fc.assert(
+test('property: spans and indices describe each other', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: -50, max: 50 })), (list) => {
       const indices = Int32Array.from(list).sort();
       assert.deepEqual(indicesOf(spansOf(indices), indices.length), indices);
@@ -156,8 +156,8 @@ test('property: spans and indices describe each other', () => {
   assert.deepEqual(indicesOf(spans([2, 1], [3, 0], [0, 1]), 5), Int32Array.of(2, 6));
 });
 
-test('property: a sum holds every observation, in buckets of the coarser layout', () => {
-  fc.assert(
+test('property: a sum holds every observation, in buckets of the coarser layout', async () => {
+  await fc.assert(
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a);
       const right = histogramOf(b);
@@ -178,8 +178,8 @@ test('property: a sum holds every observation, in buckets of the coarser layout'
   );
 });
 
-test('property: addition commutes, and subtraction undoes it', () => {
-  fc.assert(
+test('property: addition commutes, and subtraction undoes it', async () => {
+  await fc.assert(
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a);
       const right = histogramOf(b);
@@ -195,8 +195,8 @@ test('property: addition commutes, and subtraction undoes it', () => {
   );
 });
 
-test('property: operands are never changed', () => {
-  fc.assert(
+test('property: operands are never changed', async () => {
+  await fc.assert(
     fc.property(model, model, (a, b) => {
       const [rowA, rowB] = [rowOf(histogramOf(a)), rowOf(histogramOf(b))];
       rowA.plus(rowB);
@@ -271,8 +271,8 @@ test('division by zero leaves totals without buckets', () => {
   assert.equal(over(mixed, 2).toString(), times(mixed, 0.5).toString());
 });
 
-test('property: compacting changes the layout and no count', () => {
-  fc.assert(
+test('property: compacting changes the layout and no count', async () => {
+  await fc.assert(
     fc.property(model, fc.integer({ min: 0, max: 4 }), (from, emptyMax) => {
       const histogram = histogramOf(from);
       const compact = histogram.compact(emptyMax);
@@ -289,8 +289,8 @@ test('property: compacting changes the layout and no count', () => {
   );
 });
 
-test('property: resolution may be reduced in one step or in several', () => {
-  fc.assert(
+test('property: resolution may be reduced in one step or in several', async () => {
+  await fc.assert(
     fc.property(model, (from) => {
       const histogram = histogramOf({ ...from, schema: 4 });
       const atOnce = histogram.reduceResolution(-1);
@@ -301,8 +301,8 @@ test('property: resolution may be reduced in one step or in several', () => {
   assert.throws(() => mixed.reduceResolution(0), HistogramError);
 });
 
-test('property: adding something is no reset, taking away from a populated bucket is one', () => {
-  fc.assert(
+test('property: adding something is no reset, taking away from a populated bucket is one', async () => {
+  await fc.assert(
     fc.property(clean, clean, (a, b) => {
       const before = histogramOf(a);
       const after = plus(before, histogramOf(b));
@@ -335,7 +335,7 @@ test('a reset is trusted from the hint, and found in bucket, zero bucket, count 
   assert.equal(isResetSince(custom([1], [20]), mixed), true);
 });
 
-test('property: a total gives the exact sum where single additions lose digits', () => {
+test('property: a total gives the exact sum where single additions lose digits', async () => {
   const big = new FloatHistogram({
     count: 1e16,
     sum: 1e100,
@@ -355,7 +355,7 @@ test('property: a total gives the exact sum where single additions lose digits',
     const sum = totalOf(big, small, small, small, new FloatHistogram({ ...times(big, -1), schema: 2 }));
     assert.deepEqual([sum.count, sum.sum, sum.zeroCount, ...sum.positiveBuckets], [3, 3, 3, 3, 3]);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(clean, { minLength: 1, maxLength: 5 }), (models) => {
       const all = models.map((from, schema) => histogramOf(outsideZero({ ...from, schema })));
       assert.deepEqual(totalOf(...all).compact(), all.reduce(plus).compact());
@@ -388,8 +388,8 @@ test('equality is of layout and bits: empty spans do not count, -0 does', () => 
   assert.equal(FloatHistogram.stale.isStale, true);
 });
 
-test('property: what the operations make of valid histograms is valid', () => {
-  fc.assert(
+test('property: what the operations make of valid histograms is valid', async () => {
+  await fc.assert(
     fc.property(clean, clean, (a, b) => {
       const left = histogramOf(a, { isInteger: true });
       left.validate();

@@ -207,7 +207,7 @@ export class HistogramRow {
   #lacksCountsOf(previous: HistogramRow): boolean {
     const { keys, schema } = this.layout;
     const keysBefore = previous.layout.keysAt(schema);
-    for (let i = 0, at = 0; i < keysBefore.length; ) {
+    for (let i = 0, at = 0; i < keysBefore.length;) {
       const key = keysBefore[i] as number;
       let before = 0;
       let existed = !previous.isCompact;
@@ -355,7 +355,7 @@ export class RowBuilder {
     const { cells, layout } = this.row;
     const { keys } = layout;
     const added = from.keysAt(layout.schema);
-    for (let i = 0, at = 0; i < added.length; ) {
+    for (let i = 0, at = 0; i < added.length;) {
       const key = added[i] as number;
       let count = 0;
       do count += source[offset + Buckets + i++] as number;

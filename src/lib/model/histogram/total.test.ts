@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../base/index.ts';
 import { CounterResetHint } from './fields.ts';
 import { FloatHistogram } from './float_histogram.ts';
@@ -57,8 +57,8 @@ const layouts = fc.constantFrom(
   exponential(-1, 0.3, 1, [7]),
 );
 
-test('the sum does not depend on how it was made of parts', () => {
-  fc.assert(
+test('the sum does not depend on how it was made of parts', async () => {
+  await fc.assert(
     fc.property(
       fc.array(layouts, { minLength: 1, maxLength: 6 }),
       fc.nat({ max: 6 }),
@@ -116,8 +116,8 @@ test('hints meet as often as they like: opposite ones collide, a gauge makes a g
   assert.equal(hinted(NotReset, NotReset).result('sum', 'keep')?.toHistogram().counterResetHint, NotReset);
 });
 
-test('bytes that are no total are refused, or give one that can be added to', () => {
-  fc.assert(
+test('bytes that are no total are refused, or give one that can be added to', async () => {
+  await fc.assert(
     fc.property(
       fc.array(layouts, { maxLength: 4 }),
       fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { minLength: 1, maxLength: 3 }),

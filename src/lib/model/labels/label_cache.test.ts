@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atOnce } from '../../base/index.ts';
 import { labelCache, labelCacheBytesDefault } from './label_cache.ts';
 import { sortByLabels } from './label_order.ts';
@@ -58,7 +58,7 @@ test('label sets with equal fingerprints stay distinct', () => {
   for (let i = 0; i <= 100; i++) assert.equal(map.get(colliding(i)), i < 100 ? i : undefined);
 });
 
-test('ranks from earlier sorts of overlapping lists never change a comparison', () => {
+test('ranks from earlier sorts of overlapping lists never change a comparison', async () => {
   const copy = ({ flat }: Labels): Labels => Labels.fromSortedFlat(flat);
   const picks = fc.array(fc.array(fc.nat(7), { maxLength: 5 }));
   const property = fc.property(fc.array(labelSet, { minLength: 8 }), picks, (sets, lists) => {
@@ -71,14 +71,14 @@ test('ranks from earlier sorts of overlapping lists never change a comparison', 
       ),
     );
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
-test('setting one label gives the same result as LabelsBuilder', () => {
+test('setting one label gives the same result as LabelsBuilder', async () => {
   const property = fc.property(labelSet, text, fc.oneof(text, fc.constant('')), (labels, name, value) =>
     assert.deepEqual(labels.with(name, value).flat, new LabelsBuilder(labels).set(name, value).labels().flat),
   );
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });
 
 test('equal label sets get the same rank', () => {

@@ -130,7 +130,7 @@ export class LabelSetTable {
     const sets = this.#sets;
     const { bytes } = sets;
     const flat: string[] = [];
-    for (let at = sets.startOf(number), end = sets.startOf(number + 1); at < end; ) {
+    for (let at = sets.startOf(number), end = sets.startOf(number + 1); at < end;) {
       let text = 0;
       for (let shift = 0, byte = 0x80; byte >= 0x80; shift += 7) {
         byte = bytes[at++] as number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes, DuplicateLabelError, Labels, LabelsBuilder } from './labels.ts';
 
 const utf8 = new TextEncoder();
@@ -16,7 +16,7 @@ const pairs = fc.uniqueArray(
   },
 );
 
-test('property: names compare as their UTF-8 bytes do', () => {
+test('property: names compare as their UTF-8 bytes do', async () => {
   const near = fc.constantFrom(
     '',
     'a',
@@ -27,7 +27,7 @@ test('property: names compare as their UTF-8 bytes do', () => {
     '\u{10ffff}',
     '\u{1f631}a',
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(near, anyText), fc.oneof(near, anyText), (a, b) => {
       assert.equal(compareBytes(a, b), Buffer.compare(utf8.encode(a), utf8.encode(b)));
     }),
@@ -35,8 +35,8 @@ test('property: names compare as their UTF-8 bytes do', () => {
   );
 });
 
-test('property: the order of input does not matter, empty values are absent', () => {
-  fc.assert(
+test('property: the order of input does not matter, empty values are absent', async () => {
+  await fc.assert(
     fc.property(pairs, (input) => {
       const labels = Labels.fromPairs(input);
       const again = Labels.fromPairs(input.toReversed());
@@ -94,13 +94,13 @@ test('sets order pair by pair, the shorter first', () => {
   }
 });
 
-test('no text can make the keys of different sets equal', () => {
+test('no text can make the keys of different sets equal', async () => {
   const set = (...flat: string[]): Labels => Labels.fromSortedFlat(flat);
   assert.notEqual(set('a', '1\uffffb\uffff2').key(), set('a', '1', 'b', '2').key());
   assert.notEqual(set('a', 'x'.repeat(240)).key(), set('a', 'x'.repeat(241)).key());
   const tricky = fc.constantFrom('a', '\u0001', '\u0002', '\u0004', '\xff', '2', '240', 'x'.repeat(240));
   const flat = fc.array(tricky, { maxLength: 6 }).filter((texts) => texts.length % 2 === 0);
-  fc.assert(
+  await fc.assert(
     fc.property(flat, flat, (a, b) => {
       assert.equal(set(...a).key() === set(...b).key(), JSON.stringify(a) === JSON.stringify(b));
     }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BadRegexError } from '../errors.ts';
 import { Labels } from './labels.ts';
 import { Matcher, MatchType, matchesAll } from './matcher.ts';
@@ -44,9 +44,9 @@ test('a matcher is shown as it is written', () => {
   assert.equal(Matcher.create(Equal, 'a.b', 'é').toString(), '"a.b"="é"');
 });
 
-test('property: the negative kinds are the opposite of the positive ones', () => {
+test('property: the negative kinds are the opposite of the positive ones', async () => {
   const pattern = fc.constantFrom('a', 'a|b', 'a.*', '.*', '.+', '', '[ab]+');
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, fc.constantFrom('', 'a', 'b', 'ab', 'c'), (value, candidate) => {
       const is = (type: MatchType): boolean => Matcher.create(type, 'x', value).matches(candidate);
       assert.notEqual(is(Equal), is(NotEqual));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   type EscapingScheme,
   escapeName,
@@ -69,8 +69,8 @@ const belowPlane16 = fc
   .string({ unit: 'binary', minLength: 1 })
   .filter((name) => name.isWellFormed() && ![...name].some((char) => (char.codePointAt(0) ?? 0) >= 0x100000));
 
-test('property: escaped names are classic, and the values form undoes itself', () => {
-  fc.assert(
+test('property: escaped names are classic, and the values form undoes itself', async () => {
+  await fc.assert(
     fc.property(belowPlane16, (name) => {
       for (const scheme of escapingSchemes.slice(1) as EscapingScheme[]) {
         assert.equal(isValidMetricName(escapeName(name, scheme), 'legacy'), true, scheme);
@@ -82,9 +82,9 @@ test('property: escaped names are classic, and the values form undoes itself', (
   );
 });
 
-test('property: unescaping any text ends without an error', () => {
+test('property: unescaping any text ends without an error', async () => {
   const near = fc.array(fc.constantFrom('U__', '_', '2e', 'x', '_dot_', 'd800'), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SymbolTable } from './symbols.ts';
 
 test('equal texts share a symbol until the last use is released', () => {
@@ -28,9 +28,9 @@ test('a full table takes no new text and still knows the old ones', () => {
   assert.equal(small.acquire('x'.repeat(100)), 0);
 });
 
-test('property: behaves as a map with use counts, and its bytes add up', () => {
+test('property: behaves as a map with use counts, and its bytes add up', async () => {
   const name = fc.constantFrom('', 'a', 'b', 'é', '花', 'long-label-value');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.boolean(), name), { maxLength: 80 }), (steps) => {
       const table = new SymbolTable({ symbolsMax: 4, bytesMax: 1e6 });
       const uses = new Map<string, number>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels } from '../labels/labels.ts';
 import { Matcher, MatchType, matchesAll } from '../labels/matcher.ts';
 import { exceededRetentionsMs, underRetentionEntry } from './retention_reach.ts';
@@ -11,8 +11,8 @@ const matcher = fc
   .map((words) => Matcher.create(...words));
 const selector = fc.array(matcher, { maxLength: 2 });
 
-test("the narrowed selector has all of an entry's series, and no others unless an earlier entry has several matchers", () => {
-  fc.assert(
+test("the narrowed selector has all of an entry's series, and no others unless an earlier entry has several matchers", async () => {
+  await fc.assert(
     fc.property(
       selector,
       fc.array(selector, { maxLength: 3 }),

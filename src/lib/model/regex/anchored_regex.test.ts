@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { cpuMs } from '../../base/testing/measure.ts';
 import { BadRegexError } from '../errors.ts';
 import { AnchoredRegex } from './anchored_regex.ts';
@@ -129,10 +129,10 @@ function assertAgreement(pattern: string, texts: readonly string[]): void {
 
 const texts = fc.array(text, { minLength: 1, maxLength: 8 });
 
-test('property: every fast path agrees with the engine, and with another engine', () => {
+test('property: every fast path agrees with the engine, and with another engine', async () => {
   let fast = 0;
   let matched = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(patternsOf(understood), texts, (pattern, candidates) => {
       if (shapeOf(pattern) !== undefined) fast++;
       if (candidates.some((candidate) => compile(pattern).test(candidate))) matched++;
@@ -143,16 +143,16 @@ test('property: every fast path agrees with the engine, and with another engine'
   assert.ok(fast > 1000 && matched > 300, `${fast} patterns took a fast path, ${matched} matched something`);
 });
 
-test('property: patterns that mix what is understood with what is not agree too', () => {
-  fc.assert(fc.property(patternsOf([...understood, ...notUnderstood]), texts, assertAgreement), {
+test('property: patterns that mix what is understood with what is not agree too', async () => {
+  await fc.assert(fc.property(patternsOf([...understood, ...notUnderstood]), texts, assertAgreement), {
     numRuns: 500,
   });
 });
 
-test('property: any text at all is either compiled or refused with a coded error', () => {
+test('property: any text at all is either compiled or refused with a coded error', async () => {
   const signs = fc.string({ unit: fc.constantFrom(...'()|*+?{}[]\\.^$a1,-:'), maxLength: 12 });
   const patterns = fc.oneof(fc.string({ unit: 'binary', maxLength: 12 }), signs);
-  fc.assert(
+  await fc.assert(
     fc.property(patterns, fc.string(), (pattern, candidate) => {
       try {
         const regex = compile(pattern);

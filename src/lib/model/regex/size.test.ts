@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { cpuMs } from '../../base/testing/measure.ts';
 import { BadRegexError } from '../errors.ts';
 import { AnchoredRegex } from './anchored_regex.ts';
@@ -49,12 +49,12 @@ test('long lists of alternatives are not', () => {
   assert.equal(AnchoredRegex.compile(hosts.join('|')).test('host-19999'), true);
 });
 
-test('property: any text has a size, and one without repetition is no larger than it is long', () => {
+test('property: any text has a size, and one without repetition is no larger than it is long', async () => {
   const near = fc.array(
     fc.constantFrom('a', '(', ')', '[', ']', '{', '}', '2', ',', '\\', '{3}', '{2,4}', '|'),
     { maxLength: 20 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

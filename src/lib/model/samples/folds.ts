@@ -134,7 +134,7 @@ export class Folds {
       return;
     }
     const { length } = times;
-    for (let begin = from; begin < length; ) {
+    for (let begin = from; begin < length;) {
       const end = nextStale(values, offset + begin, offset + length) - offset;
       if (end > begin) this.#addRun(row, times, values, offset + begin, offset + end, offset);
       begin = end + 1;
@@ -176,7 +176,7 @@ export class Folds {
     from: number,
     offset: number,
   ): void {
-    for (let begin = from; begin < times.length; ) {
+    for (let begin = from; begin < times.length;) {
       let end = begin;
       while (end < times.length && histograms.has(end) && !histograms.isStale(end)) end++;
       if (end > begin) this.#addHistograms(row, foldHistograms(this.kind, times, histograms, begin, end));

@@ -79,7 +79,7 @@ export interface Points {
 export function unitePoints(a: Points, b: Points): Points {
   const picks: number[] = [];
   let coveredAfterMs = Number.POSITIVE_INFINITY;
-  for (let i = a.times.length - 1, j = b.times.length - 1; i >= 0 || j >= 0; ) {
+  for (let i = a.times.length - 1, j = b.times.length - 1; i >= 0 || j >= 0;) {
     const aMs = a.times[i] ?? Number.NEGATIVE_INFINITY;
     const bMs = b.times[j] ?? Number.NEGATIVE_INFINITY;
     const timeMs = Math.max(aMs, bMs);

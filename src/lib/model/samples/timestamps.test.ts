@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DurationError } from '../errors.ts';
 import {
   formatGoTime,
@@ -59,13 +59,13 @@ test('times are written as seconds with three decimals or none', () => {
   for (const [ms, text] of cases) assert.equal(formatTimestamp(ms), text);
 });
 
-test('property: a time written reads back the same', () => {
-  fc.assert(
+test('property: a time written reads back the same', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -1e14, max: 1e14 }), (ms) =>
       assert.equal(parseTimestamp(formatTimestamp(ms)), ms),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.date({ min: new Date(0), max: new Date(253402300799000), noInvalidDate: true }),
       (date) => {
@@ -95,9 +95,9 @@ test("Go's times have the fractional digits they need, and a zero time for none"
   assert.equal(formatGoTime(10_010), '1970-01-01T00:00:10.01Z');
 });
 
-test("Alertmanager's times need no zone, seconds or time of day, but must exist", () => {
+test("Alertmanager's times need no zone, seconds or time of day, but must exist", async () => {
   const date = fc.date({ min: new Date('0000-01-01'), max: new Date('9999-12-31'), noInvalidDate: true });
-  fc.assert(
+  await fc.assert(
     fc.property(date, (given) => {
       const [text, timeMs] = [given.toISOString(), given.getTime()];
       assert.equal(parseDateTime(text), timeMs);

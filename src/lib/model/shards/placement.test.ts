@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { hashModulusMax, Labels, xxHash64 } from '../index.ts';
 import { placementKey, placementShard } from './placement.ts';
 
@@ -33,10 +33,10 @@ test('a shard number never changes between versions', () => {
   assert.equal(placementShard(Labels.fromRecord({ __name__: 'x', zone: 'eu' }), 128), 15);
 });
 
-test("a shard is the key's 64-bit hash modulo the number of shards", () => {
+test("a shard is the key's 64-bit hash modulo the number of shards", async () => {
   const text = fc.string({ minLength: 1, maxLength: 40, unit: 'binary' });
   const record = fc.dictionary(fc.constantFrom('__name__', 'job', 'instance', 'zone', 'x'), text);
-  fc.assert(
+  await fc.assert(
     fc.property(record, fc.integer({ min: 1, max: hashModulusMax }), (pairs, shards) => {
       const labels = Labels.fromRecord(pairs);
       const expected = Number(xxHash64(placementKey(labels)) % BigInt(shards));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DurationError } from '../errors.ts';
 import { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } from './durations.ts';
 
@@ -75,9 +75,9 @@ test('years and weeks are written only when nothing is left over', () => {
   assert.equal(formatDuration(0.5), '0s');
 });
 
-test('property: what is written reads back the same', () => {
+test('property: what is written reads back the same', async () => {
   const anyMs = fc.oneof(fc.integer({ min: 0, max: 1e9 }), fc.integer({ min: 0, max: durationMaxMs }));
-  fc.assert(
+  await fc.assert(
     fc.property(anyMs, (ms) => {
       assert.equal(parseDuration(formatDuration(ms)), ms);
       assert.equal(parseSignedDuration(formatDuration(-ms)), ms === 0 ? 0 : -ms);
@@ -85,11 +85,11 @@ test('property: what is written reads back the same', () => {
   );
 });
 
-test('property: any text gives whole milliseconds or a DurationError', () => {
+test('property: any text gives whole milliseconds or a DurationError', async () => {
   const near = fc.array(fc.constantFrom('1', '20', 'y', 'w', 'd', 'h', 'm', 's', 'ms', '-', '.', ' '), {
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.string(),

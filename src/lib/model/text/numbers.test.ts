@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { cpuMs } from '../../base/testing/measure.ts';
 import { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './numbers.ts';
 
@@ -93,8 +93,8 @@ test('what Prometheus refuses in expositions is refused', () => {
   for (const text of refused) assert.equal(parseFloatText(text), undefined, text);
 });
 
-test('property: every form reads back as the same number', () => {
-  fc.assert(
+test('property: every form reads back as the same number', async () => {
+  await fc.assert(
     fc.property(fc.double(), (value) => {
       for (const format of [formatFloat, formatFloatE, formatFloatG, formatFloatJson]) {
         assert.ok(Object.is(parseFloatText(format(value)), value), format(value));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteGo } from './quote.ts';
 
 test('quoting is that of Go, not of JSON', () => {
@@ -18,8 +18,8 @@ test('quoting is that of Go, not of JSON', () => {
   for (const [text, quoted] of cases) assert.equal(quoteGo(text), quoted);
 });
 
-test('property: quoted text is one printable line that reads back the same', () => {
-  fc.assert(
+test('property: quoted text is one printable line that reads back the same', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const quoted = quoteGo(text);
       assert.match(quoted, /^"[\p{L}\p{M}\p{N}\p{P}\p{S} ]*"$/u);

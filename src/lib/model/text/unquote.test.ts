@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { quoteGo } from './quote.ts';
 import { unescapeGo } from './unquote.ts';
 
@@ -23,8 +23,8 @@ test('what Go refuses is refused', () => {
   assert.equal(unescapeGo('\\"', "'"), undefined);
 });
 
-test('property: quoting and unescaping give the text back', () => {
-  fc.assert(
+test('property: quoting and unescaping give the text back', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => {
       const bytes = unescapeGo(quoteGo(text).slice(1, -1), '"');
       assert.equal(Buffer.from(bytes ?? []).toString('utf8'), text.toWellFormed());

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createServer as createHttp2Server, type Http2Session } from 'node:http2';
+import { createServer as createHttp2Server, type Http2Session, type ServerHttp2Stream } from 'node:http2';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -77,7 +77,7 @@ test('a connection that the peer closes is reported, and new ones are refused un
   const sessions: Http2Session[] = [];
   const server = createHttp2Server()
     .on('session', (session) => sessions.push(session))
-    .on('stream', (stream) =>
+    .on('stream', (stream: ServerHttp2Stream) =>
       stream.respond({ 'grpc-status': String(status.UNIMPLEMENTED) }, { endStream: true }),
     );
   const stop = (): void => {

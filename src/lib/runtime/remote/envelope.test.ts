@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodedError } from '../../base/index.ts';
 import { runtimeErrorCodes } from '../errors.ts';
 import { decodeEnvelope, encodeEnvelope, type Request } from './envelope.ts';
@@ -20,8 +20,8 @@ const envelopes: fc.Arbitrary<Request> = fc.record({
   payload,
 });
 
-test('an envelope survives its way through bytes', () => {
-  fc.assert(
+test('an envelope survives its way through bytes', async () => {
+  await fc.assert(
     fc.property(envelopes, (envelope) => {
       const decoded = decodeEnvelope(encodeEnvelope(envelope));
       const plain = { ...decoded, payload: Uint8Array.from(decoded.payload) };
@@ -30,7 +30,7 @@ test('an envelope survives its way through bytes', () => {
   );
 });
 
-test('hostile bytes are refused with one coded error, never another', () => {
+test('hostile bytes are refused with one coded error, never another', async () => {
   const refused = (bytes: Uint8Array): void => {
     try {
       decodeEnvelope(bytes);
@@ -38,8 +38,8 @@ test('hostile bytes are refused with one coded error, never another', () => {
       assert.ok(error instanceof CodedError && error.code === runtimeErrorCodes.envelope, String(error));
     }
   };
-  fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), refused));
-  fc.assert(
+  await fc.assert(fc.property(fc.uint8Array({ maxLength: 60 }), refused));
+  await fc.assert(
     fc.property(envelopes, fc.nat(), fc.nat(255), (envelope, at, byte) => {
       const bytes = encodeEnvelope(envelope);
       bytes[at % bytes.length] = byte;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { seededRandom } from '../../base/index.ts';
 import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { ActorRef } from '../actor_ref.ts';
@@ -42,8 +42,8 @@ test('the behavior test kit returns effects as values', async () => {
   await assert.rejects(kit.run(tick), /unexpected/);
 });
 
-test('virtual timers run in the order of their due time and never when cancelled', () => {
-  fc.assert(
+test('virtual timers run in the order of their due time and never when cancelled', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(50), fc.boolean())), (timers) => {
       const clock = new VirtualClock();
       const ran: number[] = [];
@@ -76,8 +76,8 @@ test('another seed gives another interleaving', async () => {
   assert.notEqual(await order(1), await order(2));
 });
 
-test('a deadline is met at most one tick late and never early, whatever else the wheel holds', () => {
-  fc.assert(
+test('a deadline is met at most one tick late and never early, whatever else the wheel holds', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.integer({ min: 1, max: 60_000 }), fc.nat(500))), (deadlines) => {
       const clock = new VirtualClock();
       const wheel = new DeadlineWheel(clock);
@@ -101,11 +101,11 @@ test('a deadline is met at most one tick late and never early, whatever else the
   );
 });
 
-test('a mailbox is a bounded queue: it behaves like an array', () => {
+test('a mailbox is a bounded queue: it behaves like an array', async () => {
   const operations = fc.array(fc.oneof(fc.constant('take' as const), fc.constant('push' as const)), {
     maxLength: 300,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 40 }), operations, (max, steps) => {
       const mailbox = new Mailbox<number>(max);
       const model: number[] = [];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeLabelSets,
   decodeSeries,
@@ -73,8 +73,8 @@ const columns: fc.Arbitrary<SeriesColumns> = fc
 
 const bits = (values: Float64Array): BigUint64Array => new BigUint64Array(values.slice().buffer);
 
-test('series come back bit for bit: staleness markers, histograms and start times too', () => {
-  fc.assert(
+test('series come back bit for bit: staleness markers, histograms and start times too', async () => {
+  await fc.assert(
     fc.property(fc.array(columns, { maxLength: 5 }), (series) => {
       const decoded = decodeSeries(encodeSeries(series));
       assert.equal(decoded.length, series.length);
@@ -89,8 +89,8 @@ test('series come back bit for bit: staleness markers, histograms and start time
   );
 });
 
-test('label sets come back equal', () => {
-  fc.assert(
+test('label sets come back equal', async () => {
+  await fc.assert(
     fc.property(fc.array(labels), (sets) => {
       const decoded = atOnce(decodeLabelSets(atOnce(encodeLabelSets(sets))));
       assert.deepEqual(
@@ -101,9 +101,9 @@ test('label sets come back equal', () => {
   );
 });
 
-test('bytes that are malformed are refused and nothing else happens', () => {
+test('bytes that are malformed are refused and nothing else happens', async () => {
   for (const decode of [decodeSeries, (bytes: Uint8Array) => atOnce(decodeLabelSets(bytes)), decodePartial]) {
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), fc.integer({ min: 1, max: 3 }), (bytes, version) => {
         if (bytes.length > 0) bytes[0] = version;
         try {

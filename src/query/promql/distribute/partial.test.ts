@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, systemClock } from '../../../lib/base/index.ts';
 import type { FloatHistogram, SeriesColumns } from '../../../lib/model/index.ts';
 import { ExecutionError, type Fragment } from '../../../lib/promql/index.ts';
@@ -197,7 +197,7 @@ function assertSame(got: QueryResult, wanted: QueryResult, text: string, scale: 
 
 test('any partitioning, merged in any order, gives the single-node result', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       mixedSeries(steps, 8),
       fc.array(fc.nat({ max: 4 }), { minLength: 8, maxLength: 8 }),
       query,
@@ -224,7 +224,7 @@ test('the last incompatible pair of each step is reported, however the series ar
   const [, engine] = engines as [Engine, Engine];
   const texts = ['x % x offset 1m', 'x - x offset 1m - x offset 2m', '(x > x offset 1m) + 1', 'x </ 1 > x'];
   await fc.assert(
-    fc.asyncProperty(mixedSeries(steps, 8), fc.constantFrom(...texts), merges, async (series, of, plan) => {
+    fc.property(mixedSeries(steps, 8), fc.constantFrom(...texts), merges, async (series, of, plan) => {
       const text = `vector(1) or\n count(${of})`;
       const all = series.map((one, i) => columnsOf({ ...one, name: 'x' }, i));
       const places = [0, 1, 2].map((place) => all.filter((_, i) => i % 3 === place));
@@ -279,7 +279,7 @@ test('a query over remote leaves gives the single-node result', async () => {
 
 test('a corrupt partial aggregate is rejected, or decodes to one that can be finished', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       mixedSeries(steps, 4),
       query,
       fc.array(fc.tuple(fc.nat(), fc.nat({ max: 255 })), { maxLength: 4 }),

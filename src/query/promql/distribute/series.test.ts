@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemClock } from '../../../lib/base/index.ts';
 import type { SeriesColumns } from '../../../lib/model/index.ts';
 import { ExecutionError, type Fragment } from '../../../lib/promql/index.ts';
@@ -143,7 +143,7 @@ function told(texts: readonly string[], query: string): string[] {
 
 test('per-series expressions, and those over series that differ only in name, give the same result per shard as on one node', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       mixedSeries(steps, 8),
       fc.array(fc.nat({ max: 2 }), { minLength: 8, maxLength: 8 }),
       query,

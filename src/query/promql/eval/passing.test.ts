@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemClock } from '../../../lib/base/index.ts';
 import { Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { ExecutionError } from '../../../lib/promql/index.ts';
@@ -118,7 +118,7 @@ const groupings = ['by (__name__, __type__, i, g, x)', 'by (x)', 'without (i)'];
 
 test('property: an aggregation gives the same result for a streamed operand as for a whole one', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       data,
       fc.constantFrom(...expressions),
       fc.constantFrom(...groupings),

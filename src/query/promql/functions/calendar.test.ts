@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { civilTime, dayOfWeek, dayOfYear, daysInMonth } from './calendar.ts';
 
-test('dates are those of the Gregorian calendar', () => {
-  fc.assert(
+test('dates are those of the Gregorian calendar', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: -8_600_000_000_000, max: 8_600_000_000_000 }), (seconds) => {
       const date = new Date(seconds * 1000);
       const time = civilTime(seconds);

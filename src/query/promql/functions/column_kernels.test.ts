@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
 import type { Grid } from '../eval/grid.ts';
@@ -83,8 +83,8 @@ function compute(kernel: ColumnKernel, cache: StepWindowsCache, list: [number, n
   return { values: results.map((one, i) => (present[i] === 1 ? one : 0)), present };
 }
 
-test('column kernels match per-window kernels, also when series share cached windows', () => {
-  fc.assert(
+test('column kernels match per-window kernels, also when series share cached windows', async () => {
+  await fc.assert(
     fc.property(
       fc.array(series, { maxLength: 4 }),
       grids,
@@ -112,8 +112,8 @@ test('column kernels match per-window kernels, also when series share cached win
   );
 });
 
-test('running sums give exact sums and means for small integers', () => {
-  fc.assert(
+test('running sums give exact sums and means for small integers', async () => {
+  await fc.assert(
     fc.property(series, grids, fc.integer({ min: 1, max: 200_000 }), (list, grid, rangeMs) => {
       const cache = new StepWindowsCache(grid, shift, rangeMs);
       const { values } = compute(sumColumn(false, marked), cache, list, grid);
@@ -170,10 +170,10 @@ test('resets are found in one pass, unless any value is NaN', () => {
     assert.equal(resetsWithoutNaN(Float64Array.from(values)), undefined);
 });
 
-test('scan returns undefined if any sample is NaN', () => {
+test('scan returns undefined if any sample is NaN', async () => {
   const kernels = [extrapolatedColumn(true, true), sumColumn(false, () => 0)];
   const samples = fc.array(fc.oneof(fc.integer(), fc.double({ noNaN: true })), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(samples, fc.nat(), (values, place) => {
       const column = Float64Array.from(values.toSpliced(place % (values.length + 1), 0, Number.NaN));
       for (const { scan } of kernels) assert.equal(scan?.(column), undefined);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemClock } from '../../../lib/base/index.ts';
 import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import { Engine } from '../engine.ts';
@@ -70,7 +70,7 @@ const queries = ofFloats.flatMap((func) =>
 
 test('floats give the same on the path of series with histograms, and with start times that are not known', async () => {
   await fc.assert(
-    fc.asyncProperty(samples, fc.constantFrom(...queries), async (plain, query) => {
+    fc.property(samples, fc.constantFrom(...queries), async (plain, query) => {
       const expected = points(await evaluate(query, plain), (value) => value);
       const unknownStarts = { ...plain, startTimes: new Float64Array(plain.timestamps.length) };
       const nullColumn = { ...plain, histograms: HistogramColumn.of(Array.from(plain.values, () => null)) };
@@ -94,7 +94,7 @@ test('a histogram whose counts are those of a float changes as the float does', 
       positiveBuckets: Float64Array.of(value),
     });
   await fc.assert(
-    fc.asyncProperty(samples, fc.constantFrom(...queries), async (plain, query) => {
+    fc.property(samples, fc.constantFrom(...queries), async (plain, query) => {
       const native = {
         ...plain,
         values: new Float64Array(plain.values.length),

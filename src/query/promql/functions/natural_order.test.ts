@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareNatural } from './natural_order.ts';
 
 test('runs of digits compare as numbers', () => {
@@ -8,9 +8,9 @@ test('runs of digits compare as numbers', () => {
   assert.deepEqual([...sorted].reverse().sort(compareNatural), sorted);
 });
 
-test('it is an order', () => {
+test('it is an order', async () => {
   const text = fc.stringMatching(/^[ab01]{0,5}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, text, (a, b, c) => {
       assert.equal(Math.sign(compareNatural(a, b)), -Math.sign(compareNatural(b, a)) || 0);
       if (compareNatural(a, b) === 0) assert.equal(a, b);

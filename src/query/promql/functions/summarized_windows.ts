@@ -32,16 +32,7 @@ import {
  * the points alone, and its result is approximate.
  */
 export type SummaryUse =
-  | 'sum'
-  | 'avg'
-  | 'count'
-  | 'min'
-  | 'max'
-  | 'increase'
-  | 'rate'
-  | 'last'
-  | 'present'
-  | 'steps';
+  'sum' | 'avg' | 'count' | 'min' | 'max' | 'increase' | 'rate' | 'last' | 'present' | 'steps';
 
 export interface SummarizedRun {
   readonly func: string;

@@ -253,7 +253,7 @@ function* fillRest(
   series: StepSeries,
   stoppedAt: number,
 ): Steps<StepSeries> {
-  for (let step: number | undefined = stoppedAt; step !== undefined; ) {
+  for (let step: number | undefined = stoppedAt; step !== undefined;) {
     yield;
     step = fill(samples, windows, series.values, step);
   }

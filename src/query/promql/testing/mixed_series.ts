@@ -1,7 +1,7 @@
 /**
  * For property tests: series with floats of all sizes, native histograms of many layouts, and gaps.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CounterResetHint,
   FloatHistogram,

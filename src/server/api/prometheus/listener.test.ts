@@ -54,7 +54,7 @@ test('letters beyond ASCII in a URL and lines without a carriage return are take
   ]) {
     const socket = connect(port, '127.0.0.1');
     const chunks: Buffer[] = [];
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     socket.write(request);
     await once(socket, 'close');
     assert.match(Buffer.concat(chunks).toString(), /^HTTP\/1.1 200 OK\r\n.*"status":"success"/s);
@@ -79,7 +79,7 @@ test('HEAD of a health page has no body, and the connection goes on', async () =
   socket.write('HEAD /-/ready HTTP/1.1\r\nHost: x\r\n\r\n');
   socket.write('GET /-/ready HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n');
   let text = '';
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     text += chunk;
   });
   await once(socket, 'close');

@@ -24,7 +24,7 @@ export async function rawHttp(port: number, request: RawRequest): Promise<RawRes
   // Not events.once, which rejects at errors.
   const { promise: closed, resolve } = Promise.withResolvers<unknown>();
   socket.on('close', resolve);
-  socket.on('data', (chunk) => chunks.push(chunk));
+  socket.on('data', (chunk: Buffer) => chunks.push(chunk));
   // A server that refuses early resets the connection while we still write.
   socket.on('error', () => socket.destroy());
   const length = body.length > 0 || method !== 'GET' ? { 'Content-Length': String(body.length) } : {};
@@ -54,7 +54,7 @@ function parseResponse(bytes: Buffer): RawResponse {
 
 function unchunk(bytes: Buffer): Buffer {
   const chunks: Buffer[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const lineEnd = bytes.indexOf('\r\n', at);
     const size = Number.parseInt(bytes.subarray(at, lineEnd).toString(), 16);
     if (!(size > 0)) break;

@@ -1,14 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
 import { findings } from './findings.ts';
 import { hasLabels } from './separating_labels.ts';
 import type { FleetAlert, FleetTarget, LabelSet } from './types.ts';
 
 /** Four targets on each host, six zones in two regions, and independent versions and teams. `noise` is in percent. */
-function fleet(seed: number, size: number, causes: readonly LabelSet[], noise: number): FleetTarget[] {
-  return fc.sample(fc.noBias(fc.nat(1e9)), { seed, numRuns: size }).map((random, at) => {
+async function fleet(
+  seed: number,
+  size: number,
+  causes: readonly LabelSet[],
+  noise: number,
+): Promise<FleetTarget[]> {
+  return (await fc.sample(fc.noBias(fc.nat(1e9)), { seed, numRuns: size })).map((random, at) => {
     const host = at >> 2;
     const labels = {
       env: 'prod',
@@ -46,32 +51,32 @@ const planted: Record<string, LabelSet[]> = {
 };
 
 for (const [name, causes] of Object.entries(planted))
-  test(`${name}, and nothing else, is found among random failures`, () => {
+  test(`${name}, and nothing else, is found among random failures`, async () => {
     for (let seed = 1; seed <= 6; seed++)
       assert.deepEqual(
-        new Set(causesOf(fleet(seed, 200 * seed + 200, causes, seed % 3))),
+        new Set(causesOf(await fleet(seed, 200 * seed + 200, causes, seed % 3))),
         new Set(causes),
         `seed ${seed}`,
       );
   });
 
-test('random failures get no finding', () => {
+test('random failures get no finding', async () => {
   let seed = 0;
   for (const size of [24, 60, 200, 1_000])
     for (const noise of [1, 5, 15, 40, 60, 80])
       for (let run = 0; run < 4; run++)
-        assert.deepEqual(causesOf(fleet(++seed, size, [], noise)), [], `seed ${seed}`);
+        assert.deepEqual(causesOf(await fleet(++seed, size, [], noise)), [], `seed ${seed}`);
 });
 
-test('a label that the healthy share explains nothing', () => {
-  const targets = fleet(1, 1_000, [], 30).map((one) =>
+test('a label that the healthy share explains nothing', async () => {
+  const targets = (await fleet(1, 1_000, [], 30)).map((one) =>
     one.labels['job'] === 'j0' ? one : { ...one, health: 'up' },
   );
   assert.deepEqual(causesOf(targets), []);
 });
 
-test('a finding has its error and its alerts, also those without the label, and leaves the exception apart', () => {
-  const targets = fleet(1, 240, [{ zone: 'z2' }, { instance: 'h0:9100' }], 0);
+test('a finding has its error and its alerts, also those without the label, and leaves the exception apart', async () => {
+  const targets = await fleet(1, 240, [{ zone: 'z2' }, { instance: 'h0:9100' }], 0);
   const alerts = [
     ...targets
       .filter(({ health }) => health === 'down')
@@ -97,8 +102,8 @@ test('a finding has its error and its alerts, also those without the label, and 
   });
 });
 
-test('the alerts of targets that are up are compared within their job', () => {
-  const targets = fleet(1, 400, [], 0);
+test('the alerts of targets that are up are compared within their job', async () => {
+  const targets = await fleet(1, 400, [], 0);
   const slow = targets.filter(({ labels }) => hasLabels(labels, { job: 'j1', version: 'v3' }));
   const alerts = slow.map(({ labels: { instance = '' } }) => alert({ alertname: 'Slow', instance }));
   const [finding] = atOnce(findings(targets, alerts)).findings;
@@ -108,5 +113,5 @@ test('the alerts of targets that are up are compared within their job', () => {
   );
 });
 
-test('without a healthy target, no label is blamed', () =>
-  assert.deepEqual(causesOf(fleet(1, 40, [], 100)), [{}]));
+test('without a healthy target, no label is blamed', async () =>
+  assert.deepEqual(causesOf(await fleet(1, 40, [], 100)), [{}]));

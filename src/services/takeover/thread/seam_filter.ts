@@ -135,7 +135,7 @@ export class SeamFilter {
     const selectors = [`{${matchers.join()}}`];
     const times = new Map<string, Float64Array>(wanted.map((labels) => [labels.key(), none]));
     // A read must stay within one UTC day.
-    for (let fromMs = Math.max(0, startMs); fromMs <= endMs; ) {
+    for (let fromMs = Math.max(0, startMs); fromMs <= endMs;) {
       const toMs = Math.min(endMs, fromMs - (fromMs % dayMs) + dayMs - 1);
       for await (const { labels, timestamps } of this.#cluster.read({ shard, selectors, fromMs, toMs })) {
         const earlier = times.get(labels.key());

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { loadOtlp } from '../../../formats/remote/index.ts';
 import { encodeOtlp } from '../../../formats/remote/otlp/testing/encode.ts';
 import { contentOf, RandomOtlp, usualRules } from '../../../formats/remote/otlp/testing/requests.ts';
@@ -49,10 +49,10 @@ test('earlier OTLP requests, under any rules and of any sender, do not change th
       assert.deepEqual(await warm({ ...usual, body: compressed }), await newWorker()({ ...usual, body }));
     }
   };
-  await fc.assert(fc.asyncProperty(fc.nat(), agrees), { numRuns: 10, seed: 1, endOnFailure: true });
+  await fc.assert(fc.property(fc.nat(), agrees), { numRuns: 10, seed: 1, endOnFailure: true });
 });
 
-test('a warm or full OTLP cache gives the batches of an empty one, which later requests do not change', () => {
+test('a warm or full OTLP cache gives the batches of an empty one, which later requests do not change', async () => {
   const agrees = (seed: number, cacheBytes: number): void => {
     const otlp = new RandomOtlp(seededRandom(seed));
     const options = { rules: otlp.rules(), sender: otlp.sender(), hashSeed: seed };
@@ -65,7 +65,7 @@ test('a warm or full OTLP cache gives the batches of an empty one, which later r
     const decoded = [...requests, ...requests].map((bytes) => warm.decode(bytes));
     for (const [i, one] of decoded.entries()) assert.deepEqual(contentOf(one), expected[i % requests.length]);
   };
-  fc.assert(fc.property(fc.nat(), fc.constantFrom(40_000, 1e9), agrees), {
+  await fc.assert(fc.property(fc.nat(), fc.constantFrom(40_000, 1e9), agrees), {
     numRuns: 12,
     seed: 1,
     endOnFailure: true,

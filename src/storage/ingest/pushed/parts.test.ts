@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RequestSchema } from '../../../../proto/gen/io/prometheus/write/v2/types_pb.ts';
 import { emptyTable } from '../../../cluster/index.ts';
 import {
@@ -99,7 +99,7 @@ const someRules = fc.record(
   { requiredKeys: ['protocol', 'zeroSamples'] },
 );
 
-test("each series of a remote write goes to its shard's worker, and the parts of a sound or damaged one say what it says", () => {
+test("each series of a remote write goes to its shard's worker, and the parts of a sound or damaged one say what it says", async () => {
   const property = fc.property(someRules, someSeries, fc.nat(), (rules, series, damage) => {
     const bytes = uncompressWrite(pushedBody(rules.protocol, series, 1_000), 1e6);
     for (const { shard, batch } of partsOf(rules, bytes))
@@ -110,10 +110,10 @@ test("each series of a remote write goes to its shard's worker, and the parts of
       bytes.map((byte, at) => (at === damage % bytes.length ? byte ^ (1 << (damage % 8)) : byte)),
     );
   });
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
-test('the parts of remote write 2.0 keep the symbols of exemplars and metadata, and lack those that the request lacks', () => {
+test('the parts of remote write 2.0 keep the symbols of exemplars and metadata, and lack those that the request lacks', async () => {
   const symbols = ['', '__name__', 'instance', ...Array.from({ length: 200 }, (_, i) => `s${i}`)];
   const ref = fc.nat(symbols.length + 5);
   const series = fc.record({
@@ -133,7 +133,7 @@ test('the parts of remote write 2.0 keep the symbols of exemplars and metadata, 
       toBinary(RequestSchema, create(RequestSchema, { symbols, timeseries })),
     ),
   );
-  fc.assert(property, runs);
+  await fc.assert(property, runs);
 });
 
 test('the parts of an OTLP request have its samples', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { Sample } from './sample.ts';
 import { SenderChoice, type TargetChoice } from './sender_choice.ts';
 
@@ -102,7 +102,7 @@ test("a backlog's staleness marker is dropped if the other sender continues the 
   );
 });
 
-test('property: the stored series covers every sample, in any order of the two backlogs', () => {
+test('property: the stored series covers every sample, in any order of the two backlogs', async () => {
   const world = fc.record({
     interval: fc.constantFrom(1, 15, 60, 240),
     offset: fc.nat(99),
@@ -116,7 +116,7 @@ test('property: the stored series covers every sample, in any order of the two b
       { minLength: 12, maxLength: 20 },
     ),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(world, ({ interval, offset, turns }) => {
       const one = series();
       const steps = [0, offset / 100];
@@ -151,7 +151,7 @@ test('the series of a target follow one sender, whichever they saw first', () =>
   assert.deepEqual([first.sender(), second.sender()], ['a', 'a']);
 });
 
-test('property: a counter has no gap and no reset, whatever happens to one sender or to the owner', () => {
+test('property: a counter has no gap and no reset, whatever happens to one sender or to the owner', async () => {
   const steps = 40;
   const outage = fc.record({
     from: fc.integer({ min: 3, max: 30 }),
@@ -166,7 +166,7 @@ test('property: a counter has no gap and no reset, whatever happens to one sende
     ownerChangeAt: fc.integer({ min: 8, max: 80 }),
     delays: fc.array(fc.nat(50), { minLength: 80, maxLength: 80 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(
       world,
       ({ outage: { from, length, kind, sender: hurt }, offset, skew, ownerChangeAt, delays }) => {
@@ -212,14 +212,14 @@ test('property: a counter has no gap and no reset, whatever happens to one sende
   );
 });
 
-test('property: a reset near a switch is stored once, whichever clock is ahead', () => {
+test('property: a reset near a switch is stored once, whichever clock is ahead', async () => {
   const world = fc.record({
     interval: fc.constantFrom(1, 2, 5, 15),
     offset: fc.nat(99),
     skew: fc.integer({ min: -4, max: 4 }),
     resetAt: fc.integer({ min: 150, max: 250 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(world, ({ interval, offset, skew, resetAt }) => {
       const one = series();
       const valueAt = (step: number): number => step + (step < resetAt / 10 ? 1e6 : -resetAt / 10);

@@ -130,7 +130,7 @@ function addDiffering(a: StoredSeries, b: StoredSeries, addSample: AddSample): v
   const add: AddSample = (series, i, epoch) =>
     summaryAt(series.summaries, i, Summary.Count) === 0 ? addSample(series, i, epoch) : undefined;
   const [aWords, bWords] = [wordsOf(a.values), wordsOf(b.values)];
-  for (let i = 0, j = 0; i < a.timestamps.length || j < b.timestamps.length; ) {
+  for (let i = 0, j = 0; i < a.timestamps.length || j < b.timestamps.length;) {
     const aMs = a.timestamps[i] ?? Infinity;
     const bMs = b.timestamps[j] ?? Infinity;
     const aEpoch = a.epochs[i] ?? 0;

@@ -144,7 +144,7 @@ export class Responder {
     if (rest === undefined) throw new CodedError('unavailable', 'the read of series has expired');
     const page: StoredSeries[] = [];
     let hasMore = true;
-    for (let samples = 0; hasMore && samples < pageSamples && page.length < pageSeries; ) {
+    for (let samples = 0; hasMore && samples < pageSamples && page.length < pageSeries;) {
       const { done, value } = await rest.next();
       hasMore = done !== true;
       if (done === true) break;

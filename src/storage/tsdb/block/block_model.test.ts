@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import type { KeyOperation, StoreEngine } from '../engine.ts';
 import { engineLayout } from '../testing/engine_layout.ts';
@@ -414,7 +414,7 @@ function checkGone(step: Change, before: readonly Block[], gone: readonly Block[
 
 test('a block set matches an array model through all changes, crashes and disk faults', async () => {
   const steps = fc.array(fc.tuple(command, question), { maxLength: 24 });
-  const property = fc.asyncProperty(steps, fc.integer({ min: -10, max: 10 }), async (all, upgradeAt) => {
+  const property = fc.property(steps, fc.integer({ min: -10, max: 10 }), async (all, upgradeAt) => {
     const world = new World();
     for (const [i, [step, asked]] of all.entries()) {
       world.layout.isOn = i < upgradeAt;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteWriter } from '../../../lib/base/index.ts';
 import { decodeTimestamps, encodeTimestamps } from './timestamps.ts';
 
@@ -14,14 +14,14 @@ function roundTrip(times: Float64Array): Uint8Array<ArrayBuffer> {
   return bytes;
 }
 
-test('ascending times come back', () => {
+test('ascending times come back', async () => {
   const gaps = fc.array(
     fc.oneof(fc.nat({ max: 20 }), fc.integer({ min: 14_990, max: 15_010 }), fc.maxSafeNat()),
     {
       maxLength: 100,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(gaps, fc.integer({ min: -(2 ** 42), max: 2 ** 42 }), (all, start) => {
       let time = start;
       roundTrip(
@@ -34,8 +34,8 @@ test('ascending times come back', () => {
   );
 });
 
-test('any doubles come back', () => {
-  fc.assert(
+test('any doubles come back', async () => {
+  await fc.assert(
     fc.property(fc.float64Array({ maxLength: 30 }), (times) => void roundTrip(new Float64Array(times))),
   );
 });
@@ -50,14 +50,14 @@ test('a constant interval costs a header, jitter up to a byte per sample, a gap 
   assert.ok(roundTrip(column((i) => i * 15_000 + (i > 100 ? 60_000 : 0))).length <= 22);
 });
 
-test('bytes that end early, and any others, are refused or give some numbers', () => {
+test('bytes that end early, and any others, are refused or give some numbers', async () => {
   const bytes = roundTrip(
     Float64Array.from({ length: 30 }, (_, i) => i * 15_000 + (i % 7) + (i > 9 ? 1e9 : 0)),
   );
   const out = new Float64Array(40);
   for (let end = 0; end < bytes.length; end++)
     assert.throws(() => decodeTimestamps(bytes.subarray(0, end), 0, 30, out, 0), ByteFormatError);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 1, maxLength: 60 }),
       fc.integer({ min: 1, max: 40 }),

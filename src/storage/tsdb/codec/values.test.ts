@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteWriter } from '../../../lib/base/index.ts';
 import { decodeValues, encodeValues } from './values.ts';
 
@@ -45,18 +45,20 @@ function bitsOf(value: number): bigint {
   return new BigUint64Array(Float64Array.of(value).buffer)[0] ?? 0n;
 }
 
-test('any bits come back', () => {
-  fc.assert(fc.property(fc.bigUint64Array({ maxLength: 60 }), (bits) => void roundTrip(fromBits(...bits))));
+test('any bits come back', async () => {
+  await fc.assert(
+    fc.property(fc.bigUint64Array({ maxLength: 60 }), (bits) => void roundTrip(fromBits(...bits))),
+  );
 });
 
-test('decimals come back, with odd values among them', () => {
+test('decimals come back, with odd values among them', async () => {
   const steps = fc.array(fc.oneof(fc.integer({ min: -300, max: 300 }), fc.integer()), {
     minLength: 1,
     maxLength: 200,
   });
   const odd = fc.array(fc.tuple(fc.nat(), fc.constantFrom(...oddBits)), { maxLength: 4 });
   const start = fc.integer({ min: -(2 ** 48), max: 2 ** 48 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, odd, start, fc.integer({ min: -12, max: 18 }), (deltas, odds, first, decimals) => {
       let total = first;
       const bits = deltas.map((delta) => {
@@ -70,12 +72,12 @@ test('decimals come back, with odd values among them', () => {
   );
 });
 
-test('values of a set come back, however odd', () => {
+test('values of a set come back, however odd', async () => {
   const set = fc.array(fc.oneof(fc.constantFrom(...oddBits), fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })), {
     minLength: 1,
     maxLength: 20,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(set, fc.array(fc.nat(), { minLength: 1, maxLength: 300 }), (all, picks) => {
       roundTrip(fromBits(...picks.map((pick) => all[pick % all.length] ?? 0n)));
     }),
@@ -126,13 +128,13 @@ test('bytes that end early are refused', () => {
   }
 });
 
-test('any other bytes are refused or give some numbers, and nothing outside is touched', () => {
+test('any other bytes are refused or give some numbers, and nothing outside is touched', async () => {
   const any = fc.tuple(
     fc.integer({ min: 0, max: 4 }),
     fc.uint8Array({ minLength: 1, maxLength: 80 }),
     fc.integer({ min: 1, max: 40 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(any, ([kind, bytes, count]) => {
       bytes[0] = kind;
       const out = new Float64Array(count + 2).fill(guard);
@@ -205,10 +207,10 @@ test('places after the end of a column are refused', () => {
   refuses(2, kindScaled, 0, 0b1010, 0, 0, ...new Uint8Array(40));
 });
 
-test('counters with steps of any width come back, with resets at any places', () => {
+test('counters with steps of any width come back, with resets at any places', async () => {
   const steps = fc.array(fc.double({ min: 0, max: 1, noNaN: true }), { minLength: 40, maxLength: 200 });
   const spans = fc.constantFrom(0, 3, 15, 200, 60_000, 2 ** 23, 2 ** 30);
-  fc.assert(
+  await fc.assert(
     fc.property(steps, spans, fc.array(fc.nat(), { maxLength: 3 }), (shares, span, places) => {
       const resets = new Set([1, shares.length - 1, ...places].map((place) => place % shares.length));
       let total = 2 ** 45;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels, type Lookups, SymbolTable, setStaleNaN } from '../../../lib/model/index.ts';
 import { HeadStore } from './head_store.ts';
 
@@ -67,8 +67,8 @@ const targets = fc.array(
   { minLength: 1, maxLength: 4 },
 );
 
-test('series are read whole within the range, whichever series was read before', () => {
-  fc.assert(
+test('series are read whole within the range, whichever series was read before', async () => {
+  await fc.assert(
     fc.property(
       targets,
       fc.integer({ min: -20, max: 4600 }),
@@ -89,13 +89,13 @@ test('series are read whole within the range, whichever series was read before',
   );
 });
 
-test('what is thinned still has the newest sample of each instant, and no sample that is not there', () => {
+test('what is thinned still has the newest sample of each instant, and no sample that is not there', async () => {
   const lookups = fc.record({
     firstMs: fc.integer({ min: 0, max: 4600 }),
     stepMs: fc.integer({ min: 1, max: 400 }),
     steps: fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 30 })),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(targets, lookups, fc.integer({ min: 1, max: 500 }), (some, newestAt, lookbackMs) => {
       const { head } = filled(some);
       const fromMs = newestAt.firstMs - lookbackMs + 1;

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChunkSlab, unitOf } from './chunk_slab.ts';
 
 const bytes = fc.integer({ min: 1, max: 8192 });
 
-test('chunks never share a byte, and all memory but one slab is given back', () => {
-  fc.assert(
+test('chunks never share a byte, and all memory but one slab is given back', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(bytes, fc.nat(9)), { minLength: 200, maxLength: 800 }), (steps) => {
       const slab = new ChunkSlab();
       const live: { address: number; length: number; mark: number }[] = [];

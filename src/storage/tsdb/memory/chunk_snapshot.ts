@@ -45,7 +45,7 @@ export class ChunkSnapshotWriter {
   write(page: SeriesPage, i: number, into: ByteWriter): void {
     const chunks: number[] = [];
     let full = 0;
-    for (let chunk = page.firstChunk[i] as number; chunk !== 0; ) {
+    for (let chunk = page.firstChunk[i] as number; chunk !== 0;) {
       chunks.push(chunk);
       if (chunk === page.lastFullChunk[i]) full = chunks.length;
       chunk = this.#slab.slabOf(chunk).words[unitOf(chunk) * 2] as number;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels, Matcher, MatchType } from '../../../lib/model/index.ts';
 import { ExemplarRing, ExemplarVerdict, type StoredExemplar } from './exemplar_ring.ts';
 
@@ -57,8 +57,8 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.record({ kind: fc.constant('drop' as const), shard: fc.nat(1) }) },
 );
 
-test('the ring holds what a list of the last ones holds', () => {
-  fc.assert(
+test('the ring holds what a list of the last ones holds', async () => {
+  await fc.assert(
     fc.property(
       fc.array(command, { maxLength: 80, size: 'max' }),
       fc.constantFrom(0, 10),

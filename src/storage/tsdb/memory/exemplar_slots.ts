@@ -55,7 +55,7 @@ export class ExemplarSlots {
     }
     if (this.#longLabels.size > 0) this.#longLabels.delete(slot);
     const into = this.#labels;
-    for (let from = 0, to = slot * labelBytes; from < length; ) into[to++] = bytes[from++] as number;
+    for (let from = 0, to = slot * labelBytes; from < length;) into[to++] = bytes[from++] as number;
   }
 
   /**

@@ -1,7 +1,7 @@
 /** The head against plain maps: whatever is appended, cut, dropped, deleted or collected, both say the same. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
 import {
   CounterResetHint,
@@ -406,8 +406,8 @@ function toRow({ labels, timestamps, values, histograms: found, startTimes }: Se
   return [labels.toString(), samples];
 }
 
-test('the head says what plain maps say, and lets go of everything', () => {
-  fc.assert(
+test('the head says what plain maps say, and lets go of everything', async () => {
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 40, size: 'max' }), (steps) => {
       const pair = new Pair();
       for (const step of steps) pair.run(step);

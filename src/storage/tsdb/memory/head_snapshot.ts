@@ -64,7 +64,7 @@ export class HeadSnapshots {
     const body = this.#body;
     const part = this.#part;
     const refs = this.#index.refs(shard);
-    for (let k = 0; k < refs.length; ) {
+    for (let k = 0; k < refs.length;) {
       chunks.begin();
       body.reset();
       const stepEnd = Math.min(refs.length, k + seriesPerStep);
@@ -111,7 +111,7 @@ export class HeadSnapshots {
   ): Generator<HeadPart, void> {
     const { series } = this.#index;
     const [body, part] = [new ByteWriter(), new ByteWriter()];
-    for (let k = 0; k < refs.length; ) {
+    for (let k = 0; k < refs.length;) {
       const chunks = this.#samples.chunks.snapshotWriter();
       const labels: Labels[] = [];
       let [oldestMs, newestMs] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
 import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
 import { labelSetsOf } from '../testing/labels_of.ts';
@@ -222,13 +222,13 @@ test('series stay in rows after a change of epoch, and each sample keeps its own
   );
 });
 
-test('a row of samples is judged as each of them would be', () => {
+test('a row of samples is judged as each of them would be', async () => {
   const step = fc.record({
     timeMs: fc.integer({ min: 0, max: 60 }),
     picks: fc.array(fc.nat(7), { minLength: 1, maxLength: 12 }),
     epoch: fc.nat(1),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
       const [rows, single] = [new RowTaker(true), new RowTaker(false)];
       for (const { timeMs, picks, epoch } of steps) {

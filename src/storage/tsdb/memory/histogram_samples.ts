@@ -70,7 +70,7 @@ export class HistogramSamples {
     }
     if (reader.offset !== samples.#tailAt)
       throw new ByteFormatError('a chunk of histograms overlaps the tail');
-    for (let width = 0; reader.remaining > 0 || width === 0; ) {
+    for (let width = 0; reader.remaining > 0 || width === 0;) {
       if (++samples.#tailCount > chunkSamples) throw new ByteFormatError('a tail has too many histograms');
       reader.f64();
       const at = reader.offset;

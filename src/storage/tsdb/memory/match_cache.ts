@@ -112,7 +112,7 @@ export class MatchCache {
     let from = 0;
     for (const [i, slot] of few.entries()) {
       let low = from;
-      for (let high = many.length; low < high; ) {
+      for (let high = many.length; low < high;) {
         const middle = (low + high) >>> 1;
         if (compareLabels(this.#index, many[middle] as number, slot) < 0) low = middle + 1;
         else high = middle;

@@ -66,7 +66,7 @@ export class SlotList {
     const end = this.#sorted;
     let count = 0;
     // From shard to shard of those in the list: for most pairs that is a single one.
-    for (let from = 0; from < end; ) {
+    for (let from = 0; from < end;) {
       const shard = shardOfKey(keyOf(slots[from] as number));
       const isLast = shardOfKey(keyOf(slots[end - 1] as number)) === shard;
       const to = isLast ? end : this.#firstAtOrAfter((shard + 1) * slotsMax, keyOf, from, end);

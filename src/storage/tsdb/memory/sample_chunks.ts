@@ -77,7 +77,7 @@ export class SampleChunks {
    * whole, and is compressed once.
    */
   pushColumn(page: SeriesPage, i: number, column: SampleView, from: number, to: number): void {
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const tailCount = page.tailCount[i] as number;
       const tailsMissing = joinedTails(page, i) + 1 - (page.shortTails[i] as number);
       const missing = Math.max(0, tailsMissing * tailSamples - tailCount);
@@ -134,7 +134,7 @@ export class SampleChunks {
     const lastFull = page.lastFullChunk[i] as number;
     // Most queries read recent samples, so the earlier full chunks are skipped.
     const isNew = lastFull !== 0 && this.#firstMs(lastFull) <= fromMs;
-    for (let chunk = isNew ? lastFull : (page.firstChunk[i] as number); chunk !== 0; ) {
+    for (let chunk = isNew ? lastFull : (page.firstChunk[i] as number); chunk !== 0;) {
       if (this.#firstMs(chunk) > toMs) break;
       const next = this.#next(chunk);
       // Everything in a chunk is older than what follows it.
@@ -185,7 +185,7 @@ export class SampleChunks {
   /** Forgets the samples of series `i` older than `floorMs`; returns how many. */
   dropBefore(page: SeriesPage, i: number, floorMs: number): number {
     let dropped = 0;
-    for (let chunk = page.firstChunk[i] as number; chunk !== 0 && this.#firstMs(chunk) < floorMs; ) {
+    for (let chunk = page.firstChunk[i] as number; chunk !== 0 && this.#firstMs(chunk) < floorMs;) {
       const next = this.#next(chunk);
       const endMs = next === 0 ? (page.tailBaseMs[i] as number) : this.#firstMs(next);
       const remainder = endMs <= floorMs ? 0 : this.#afterFloor(chunk, floorMs);
@@ -289,7 +289,7 @@ export class SampleChunks {
   }
 
   #freeChain(first: number): void {
-    for (let chunk = first; chunk !== 0; ) {
+    for (let chunk = first; chunk !== 0;) {
       const next = this.#next(chunk);
       this.#free(chunk);
       chunk = next;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { SeriesEpochs } from './series_epochs.ts';
 
 test('series that change their owner together share their steps, whatever their scrape offsets', () => {
@@ -13,14 +13,14 @@ test('series that change their owner together share their steps, whatever their 
   }
 });
 
-test('each sample keeps its epoch, whatever happens to other series', () => {
+test('each sample keeps its epoch, whatever happens to other series', async () => {
   const step = fc.record({
     slots: fc.subarray([0, 1, 2]),
     epoch: fc.nat(2),
     gapMs: fc.nat(2),
     drops: fc.nat(20),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 60 }), (steps) => {
       const epochs = new SeriesEpochs();
       const series = [0, 1, 2].map((timeMs) => [{ timeMs, epoch: 0 }]);

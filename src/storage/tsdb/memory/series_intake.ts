@@ -55,7 +55,7 @@ export class SeriesIntake {
     const chunks = this.#samples.chunks.snapshotReader();
     try {
       chunks.begin(reader);
-      for (let id = 0; reader.remaining > 0; ) {
+      for (let id = 0; reader.remaining > 0;) {
         id += reader.varsint();
         const slot = this.#slotOf(target.refOf(id));
         const extras = this.#readExtras(reader, slot);
@@ -181,7 +181,7 @@ export class SeriesIntake {
     if (ownStarts === undefined && receivedStarts === undefined) return undefined;
     const [own, received, merged] = [this.#own, this.#received, new StepChunks()];
     this.#samples.read(slot, Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY, own, { skipsBuckets: true });
-    for (let a = 0, b = 0; a < own.count || b < received.count; ) {
+    for (let a = 0, b = 0; a < own.count || b < received.count;) {
       const ownMs = a < own.count ? (own.times[a] as number) : Number.POSITIVE_INFINITY;
       const receivedMs = b < received.count ? (received.times[b] as number) : Number.POSITIVE_INFINITY;
       const timeMs = Math.min(ownMs, receivedMs);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { crc32, zstdDecompressSync } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError } from '../../../lib/base/index.ts';
 import { CounterResetHint, FloatHistogram, HistogramColumn, type Points } from '../../../lib/model/index.ts';
 import { openPage, type Page } from './page.ts';
@@ -64,9 +64,9 @@ const seriesArbitrary = fc
     return { times, values, startTimes: isKnown ? startTimes : undefined, epochs };
   });
 
-test('a page gives back every sample of every series, bit for bit', () => {
+test('a page gives back every sample of every series, bit for bit', async () => {
   const builder = new PageBuilder();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(seriesArbitrary, { minLength: 1, maxLength: 12 }), (all) => {
       for (const [i, series] of all.entries()) builder.add(i * 3, series, 0, series.times.length);
       const page = openPage(builder.finish());
@@ -349,7 +349,7 @@ test('a page of version 3 has the epochs of samples, and is written only where t
   }
 });
 
-test('a damaged body under a right checksum is refused or gives some numbers', () => {
+test('a damaged body under a right checksum is refused or gives some numbers', async () => {
   const [timesPage, , packed] = goldenTrio();
   assert.ok(timesPage !== undefined && packed !== undefined);
   // Without compression, so that damage reaches the directory and the columns.
@@ -357,7 +357,7 @@ test('a damaged body under a right checksum is refused or gives some numbers', (
   const view = new DataView(bytes.buffer);
   view.setUint8(5, 0);
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 12, max: bytes.length - 1 }), fc.nat({ max: 255 }), (at, byte) => {
       const before = bytes[at] ?? 0;
       bytes[at] = byte;

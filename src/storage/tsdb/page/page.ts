@@ -73,7 +73,7 @@ export class Page {
     // Most pages have all series between their first and their last.
     let high = Math.min(ordinal - this.ordinal(0), this.count - 1);
     if (high >= 0 && this.ordinal(high) === ordinal) return high;
-    for (let low = 0; low <= high; ) {
+    for (let low = 0; low <= high;) {
       const middle = (low + high) >>> 1;
       const found = this.ordinal(middle);
       if (found === ordinal) return middle;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Points, Summary, summaryAt } from '../../../lib/model/index.ts';
 import { downsample } from '../retention/downsample.ts';
 import { openPage } from './page.ts';
@@ -26,7 +26,7 @@ function summariesOf(bytes: Uint8Array): Float64Array | undefined {
   return page.summaries(0, page.times(0, new TimesColumns()), values);
 }
 
-test('summaries of any values come back exactly', () => {
+test('summaries of any values come back exactly', async () => {
   const kinds = [
     fc.double(),
     fc.integer().map((n) => n / 100),
@@ -41,7 +41,7 @@ test('summaries of any values come back exactly', () => {
     const points = coarse(values);
     assert.deepEqual([...(summariesOf(pageOf(points)) ?? [])], [...(points.summaries ?? [])]);
   });
-  fc.assert(property, { seed: 1, numRuns: 500 });
+  await fc.assert(property, { seed: 1, numRuns: 500 });
 });
 
 test('a stored page of version 4 is read', () => {

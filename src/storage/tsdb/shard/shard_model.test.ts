@@ -3,7 +3,7 @@
  * retention, handoffs, copies, interruptions and restarts.
  */
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { openModelStore } from '../testing/model_store.ts';
 import { type Scenario, scenario } from '../testing/shard_commands.ts';
@@ -27,7 +27,7 @@ for (const { name, skip, withFolder } of testedEngines) {
         new ShardWorld({ path, openEngine, memory: undefined, openStore: openModelStore }, one).run(),
       );
     };
-    await fc.assert(fc.asyncProperty(scenario, run), { numRuns: isMemory ? memoryRuns : diskRuns });
+    await fc.assert(fc.property(scenario, run), { numRuns: isMemory ? memoryRuns : diskRuns });
   });
 }
 

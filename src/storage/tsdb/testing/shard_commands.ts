@@ -1,5 +1,5 @@
 /** What may happen to a shard in a model test, as plain data that fast-check draws, shrinks and prints. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   CounterResetHint,
   customBucketsSchema,

@@ -1,7 +1,7 @@
 /** Columns of ids and times: they come back, bit by bit, and damaged ones are refused or read as some others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteWriter } from '../../../lib/base/index.ts';
 import { ColumnReader, readIds, readTimes, writeIds, writeTimes } from './columns.ts';
 
@@ -31,8 +31,8 @@ function bytesOf(write: (writer: ByteWriter) => void): Uint8Array {
   return writer.finish();
 }
 
-test('property: ids come back, and so does the highest of them', () => {
-  fc.assert(
+test('property: ids come back, and so does the highest of them', async () => {
+  await fc.assert(
     fc.property(ids, (some) => {
       const bytes = bytesOf((writer) => writeIds(writer, Uint32Array.from([...some, 7]), some.length));
       const out = new Uint32Array(some.length + 1).fill(9);
@@ -47,8 +47,8 @@ test('property: ids come back, and so does the highest of them', () => {
   );
 });
 
-test('property: times come back', () => {
-  fc.assert(
+test('property: times come back', async () => {
+  await fc.assert(
     fc.property(fc.array(time, { minLength: 1, maxLength: 50 }), (times) => {
       const bytes = bytesOf((writer) => writeTimes(writer, Float64Array.from([...times, 7]), times.length));
       const out = new Float64Array(times.length + 1).fill(9);
@@ -70,9 +70,9 @@ test('a scrape of any size takes a few bytes', () => {
   assert.ok(bytesOf((writer) => writeIds(writer, mixed, 5000)).length <= 5000 * 1.9);
 });
 
-test('property: any bytes give ids from 1 to 2^32 - 1, or a ByteFormatError', () => {
+test('property: any bytes give ids from 1 to 2^32 - 1, or a ByteFormatError', async () => {
   const head = fc.constantFrom(0, 1, 2);
-  fc.assert(
+  await fc.assert(
     fc.property(
       head,
       fc.uint8Array({ maxLength: 30 }),

@@ -108,7 +108,7 @@ function writeIdRuns(into: ByteWriter, ids: Uint32Array, count: number, runs: nu
   bytes[begin] = idsAsRuns;
   let at = putVarint(bytes, begin + 1, runs);
   let next = 0;
-  for (let i = 0; i < count; ) {
+  for (let i = 0; i < count;) {
     const first = ids[i] as number;
     let end = i + 1;
     while (end < count && ids[end] === first + (end - i)) end++;

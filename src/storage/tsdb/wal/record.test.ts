@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteFormatError, ByteReader, ByteWriter } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, PackedHistograms } from '../../../lib/model/index.ts';
 import { readDefinitions, writeDefinitions } from './definitions.ts';
@@ -82,9 +82,9 @@ function payloadOf(parts: SampleParts): Uint8Array<ArrayBuffer> {
   return writer.finish();
 }
 
-test('property: a record of samples comes back in all its parts, bit by bit', () => {
+test('property: a record of samples comes back in all its parts, bit by bit', async () => {
   const reader = new RecordReader();
-  fc.assert(
+  await fc.assert(
     fc.property(record, (drawn) => {
       const read = reader.read(payloadOf(partsOf(drawn)));
       assert.ok(read.kind === 'samples');
@@ -127,7 +127,7 @@ test('property: a record of samples comes back in all its parts, bit by bit', ()
   );
 });
 
-test('property: values come back bit by bit, and round numbers take half of their bytes', () => {
+test('property: values come back bit by bit, and round numbers take half of their bytes', async () => {
   const whole = fc
     .integer({ min: 0, max: 2_000_000 })
     .map((n) => new BigUint64Array(Float64Array.of(n).buffer)[0] ?? 0n);
@@ -138,7 +138,7 @@ test('property: values come back bit by bit, and round numbers take half of thei
     }),
   );
   const reader = new RecordReader();
-  fc.assert(
+  await fc.assert(
     fc.property(column, ([count, bits]) => {
       const words = BigUint64Array.from({ length: count }, (_, i) => bits[(i * i) % bits.length] ?? 0n);
       const ids = Uint32Array.from(words, (_, i) => i + 1);
@@ -161,10 +161,10 @@ test('property: values come back bit by bit, and round numbers take half of thei
   );
 });
 
-test('property: a damaged record either throws ByteFormatError or decodes to a valid record', () => {
+test('property: a damaged record either throws ByteFormatError or decodes to a valid record', async () => {
   const reader = new RecordReader();
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(record, damage, fc.nat(), (drawn, changes, cut) => {
       const payload = payloadOf(partsOf(drawn));
       const damaged = payload.slice(0, payload.length - (cut % 4));
@@ -184,9 +184,9 @@ test('property: a damaged record either throws ByteFormatError or decodes to a v
   );
 });
 
-test('property: arbitrary bytes are rejected or decoded, without large allocations', () => {
+test('property: arbitrary bytes are rejected or decoded, without large allocations', async () => {
   const reader = new RecordReader();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 60 }), (kind, tail) => {
       try {
         const read = reader.read(Uint8Array.of(kind, ...tail));
@@ -252,13 +252,13 @@ test('a deletion round-trips, also with an infinite bound, and one with an inval
   assert.throws(() => new RecordReader().read(bad('a(')), ByteFormatError);
 });
 
-test('keys come back, and sort as (shard, kind, epoch, sequence)', () => {
+test('keys come back, and sort as (shard, kind, epoch, sequence)', async () => {
   const position = fc.record({
     shard: fc.integer({ min: 0, max: shardMax }),
     epoch: fc.integer({ min: 0, max: 0xffff_ffff }),
     sequence: fc.maxSafeNat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(position, position, (a, b) => {
       const [keyA, keyB] = [recordKey(a.shard, a), recordKey(b.shard, b)];
       assert.deepEqual(parseRecordKey(keyA), { epoch: a.epoch, sequence: a.sequence });

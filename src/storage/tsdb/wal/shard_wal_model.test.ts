@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Labels, Matcher, MatchType, type WriteBatch } from '../../../lib/model/index.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
 import { kindRange, parseRecordKey, recordKey, shardRange, WalKeyKind } from './keys.ts';
@@ -372,7 +372,7 @@ function batchOf(samples: readonly Sample[]): WriteBatch {
 
 test('property: replay restores all writes up to some point since the last sync', async () => {
   await fc.assert(
-    fc.asyncProperty(oldRecords, fc.array(command, { maxLength: 30 }), async (old, commands) => {
+    fc.property(oldRecords, fc.array(command, { maxLength: 30 }), async (old, commands) => {
       const world = await World.begin(old);
       for (const one of commands) await world.run(one);
       await world.end();

@@ -94,8 +94,7 @@ export function readSplitSequences(shard: number, value: Uint8Array | undefined)
   const frame = value && decodeFrame(splitSequencesKey(shard), value);
   const sequences: number[] = [];
   if (frame?.ok)
-    for (const reader = new ByteReader(frame.payload); reader.remaining > 0; )
-      sequences.push(reader.varint());
+    for (const reader = new ByteReader(frame.payload); reader.remaining > 0;) sequences.push(reader.varint());
   return sequences;
 }
 

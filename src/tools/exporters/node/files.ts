@@ -8,7 +8,7 @@ let buffer = Buffer.allocUnsafeSlow(64 * 1024);
 export function read(path: string): string {
   const file = openSync(path, 'r');
   try {
-    for (let length = 0; ; ) {
+    for (let length = 0; ;) {
       if (length === buffer.length) buffer = Buffer.concat([buffer], 2 * length);
       const count = readSync(file, buffer, length, buffer.length - length, null);
       if (count === 0) return buffer.toString('utf8', 0, length).trim();

@@ -99,7 +99,7 @@ export class World {
   }
 
   async #settle(): Promise<void> {
-    for (let before = -1; before !== this.#messages; ) {
+    for (let before = -1; before !== this.#messages;) {
       before = this.#messages;
       // The first sends what has gathered.
       await turn();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   listOf,
   panelsOf,
@@ -39,8 +39,8 @@ function shown({ expr, more, title, unit, tab, display, rangeMs, stepMs, startsA
   ];
 }
 
-test('property: saved panels are fully supported, and open again as they were', () => {
-  fc.assert(
+test('property: saved panels are fully supported, and open again as they were', async () => {
+  await fc.assert(
     fc.property(fc.array(anyPanel, { minLength: 1, maxLength: 5 }), (panels) => {
       const json = JSON.parse(JSON.stringify(dashboardJson(panels)));
       assert.deepEqual(editablePanels(json)?.map(shown), panels.map(shown));

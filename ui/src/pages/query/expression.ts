@@ -127,7 +127,7 @@ export function conditionOf(expr: string): {
   isPartial: boolean;
 } {
   let isPartial = false;
-  for (let node = rootOf(expr); node?.name === 'ParenExpr' || node?.name === 'BinaryExpr'; ) {
+  for (let node = rootOf(expr); node?.name === 'ParenExpr' || node?.name === 'BinaryExpr';) {
     const current: Node = node;
     const [left, right] = operandsOf(current);
     const operator = comparisons.map((name) => current.getChild(name)).find((child) => child !== null);

@@ -26,7 +26,7 @@ export function takePoints(body: Buffer): { rest: Buffer; lists: Points[] } {
   const pieces: Buffer[] = [];
   const lists: Points[] = [];
   let copied = 0;
-  for (let found = body.indexOf(listStart); found >= 0; ) {
+  for (let found = body.indexOf(listStart); found >= 0;) {
     const start = found + listAt;
     const end = body.indexOf(']]', start) + 2;
     if (end < start) break;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteReader, ByteWriter } from '../../../../lib/base/index.ts';
 import { Labels } from '../../../../lib/model/index.ts';
 import { FloatFirsts } from './float_firsts.ts';
@@ -15,13 +15,13 @@ function sent(state: FloatFirsts): FloatFirsts {
   return received;
 }
 
-test('property: the first series of each step depends neither on their order nor on their nodes', () => {
+test('property: the first series of each step depends neither on their order nor on their nodes', async () => {
   const series = fc.record({
     id: fc.integer({ min: 10, max: 99 }).map(String),
     node: fc.nat(2),
     present: fc.array(fc.constantFrom(0, 1, 1), { minLength: steps, maxLength: steps }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uniqueArray(series, { selector: ({ id }) => id }), (all) => {
       const nodes = [new FloatFirsts(steps), new FloatFirsts(steps), new FloatFirsts(steps)] as const;
       for (const { id, node, present } of all)

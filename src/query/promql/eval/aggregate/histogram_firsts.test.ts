@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { systemClock } from '../../../../lib/base/index.ts';
 import { FloatHistogram, HistogramColumn, Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
 import { plus, rowOf } from '../../../../lib/model/testing/histogram_objects.ts';
@@ -52,7 +52,7 @@ test('mixed input gives the same annotations as adding the series in label order
     { minLength: 1, maxLength: 6 },
   );
   await fc.assert(
-    fc.asyncProperty(given, fc.constantFrom('sum', 'avg'), async (unordered, op) => {
+    fc.property(given, fc.constantFrom('sum', 'avg'), async (unordered, op) => {
       const list = unordered.toSorted((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
       const columns = list.map(
         ({ name, sample }, i): SeriesColumns => ({

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { covers, type Tombstone } from '../format/tombstone.ts';
@@ -82,7 +82,7 @@ function joined(group: readonly Planned[], sequence: number): Planned {
   return blockOf(startMs, Math.max(...group.map(endOf)) - startMs, epoch, sequence);
 }
 
-test('each compaction stays within one day and includes every block that overlaps its sources', () => {
+test('each compaction stays within one day and includes every block that overlaps its sources', async () => {
   const property = fc.property(blocks, tombstones, nowAt, (all, deletions, at) => {
     const nowMs = at * blockRangeMs;
     // A tombstone can only cover blocks that already exist.
@@ -112,7 +112,7 @@ test('each compaction stays within one day and includes every block that overlap
       }
     }
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('blocks that can not be read hold up their own group only, and the oldest group comes first', () => {

@@ -85,7 +85,7 @@ export class FileItems {
       const bytes = piece.subarray(0, -offsetBytes);
       const offset = new ByteReader(piece.subarray(bytes.length)).f64();
       if (this.#checked.has(this.#itemAt(offset))) return undefined;
-      for (const reader = new ByteReader(bytes); reader.remaining > 0; ) {
+      for (const reader = new ByteReader(bytes); reader.remaining > 0;) {
         const start = offset + bytes.length - reader.remaining;
         const item = this.#itemAt(start);
         this.#checkItem(item, reader.raw(item.end - start));

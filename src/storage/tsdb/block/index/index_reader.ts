@@ -213,7 +213,7 @@ export class IndexReader {
     take: (ordinal: number, times: readonly SeriesTimes[], pairs: number[]) => void,
   ): Promise<void> {
     const { firstItems } = this.#header.sections[Section.Series];
-    for (let at = 0; at < ordinals.length; ) {
+    for (let at = 0; at < ordinals.length;) {
       const index = chunkOf(firstItems, ordinals[at] as number);
       const chunk = await this.#seriesChunk(index);
       const first = firstItems[index] as number;
@@ -241,7 +241,7 @@ export class IndexReader {
     const span = await this.#span(name);
     if (span === undefined) return [];
     const values: string[] = [];
-    for (let pair = span.first; pair < span.end; ) {
+    for (let pair = span.first; pair < span.end;) {
       const index = this.#pairChunkOf(pair);
       const first = this.#header.sections[Section.Pairs].firstItems[index] ?? 0;
       const some = (await this.#pairChunk(index)).slice(pair - first, span.end - first);
@@ -328,7 +328,7 @@ export class IndexReader {
     if (span === undefined) return [];
     const pairs: number[] = [];
     const { firstItems } = this.#header.sections[Section.Pairs];
-    for (let pair = span.first; pair < span.end; ) {
+    for (let pair = span.first; pair < span.end;) {
       const index = this.#pairChunkOf(pair);
       const values = await this.#pairChunk(index);
       const first = firstItems[index] as number;

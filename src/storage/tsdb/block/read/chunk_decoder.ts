@@ -128,7 +128,7 @@ function sampledOf(
   arena: ColumnArena,
 ): NonNullable<Span['sampled']> {
   const places: number[] = [];
-  for (let at = begin; at < end; ) {
+  for (let at = begin; at < end;) {
     const startMs = firstMs + Math.floor(((all[at] as number) - firstMs) / stepMs) * stepMs;
     while (at < end && (all[at] as number) < startMs + lengthMs) places.push(at++);
     at = lowerBound(all, at, end, startMs + stepMs);

@@ -82,7 +82,7 @@ async function* firstEntries(
 ): AsyncGenerator<readonly [BlockId, Uint8Array | undefined]> {
   let { from, to } = kindRange(shard, KeyKind.Index);
   let last: BlockId | undefined;
-  for (let limit = entriesAtOnce; ; ) {
+  for (let limit = entriesAtOnce; ;) {
     let [count, bytes] = [0, 0];
     for await (const [key, value] of entriesOf(engine, { from, to }, { limit })) {
       count++;
@@ -103,7 +103,7 @@ async function* firstEntries(
 async function* blocksWithPages(shard: number, engine: StoreEngine): AsyncGenerator<BlockId> {
   const kind = KeyKind.Page;
   let { from, to } = kindRange(shard, kind);
-  for (let key = await engine.firstKey({ from, to }); key !== undefined; ) {
+  for (let key = await engine.firstKey({ from, to }); key !== undefined;) {
     const id = parseBlockKey(key);
     if (id === undefined) {
       from = behind(key);

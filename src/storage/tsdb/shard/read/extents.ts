@@ -38,7 +38,7 @@ function blockExtents(header: BlockHeader, hiding: readonly Tombstone[], fractio
   // Not `covers`, whose result changes when compaction first looks at the block.
   const covering = hiding.filter((one) => coversSequence(one, header.sequence));
   const extents: Extent[] = [];
-  for (let minTimeMs = header.minTimeMs; minTimeMs <= header.maxTimeMs; ) {
+  for (let minTimeMs = header.minTimeMs; minTimeMs <= header.maxTimeMs;) {
     const nextDayMs = (Math.floor(minTimeMs / compactedBlockRangeMs) + 1) * compactedBlockRangeMs;
     const maxTimeMs = Math.min(header.maxTimeMs, nextDayMs - 1);
     const hidden = covering

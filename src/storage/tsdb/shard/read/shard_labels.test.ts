@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { VirtualClock } from '../../../../lib/base/testing/virtual_clock.ts';
 import { compareBytes, Matcher } from '../../../../lib/model/index.ts';
 import { keptTextsMax } from '../../block/limits.ts';
@@ -60,7 +60,7 @@ test('the labels of any shards are those of their series, in the head and in blo
     limit: fc.constantFrom(0, 0, 2),
   });
   await fc.assert(
-    fc.asyncProperty(lookups, async ({ some, name, matchers, fromMs, lengthMs, limit }) => {
+    fc.property(lookups, async ({ some, name, matchers, fromMs, lengthMs, limit }) => {
       const toMs = fromMs + Math.max(0, lengthMs);
       const series = (await Promise.all(some.map((shard) => shard.series(matchers, fromMs, toMs)))).flat();
       const texts = series.flatMap((one) =>

@@ -200,7 +200,7 @@ function sliceFinder(bounds: readonly Labels[], compare: Compare): (labels: Labe
 
 function sliceOf(labels: Labels, bounds: readonly Labels[], compare: Compare): number {
   let low = 0;
-  for (let high = bounds.length; low < high; ) {
+  for (let high = bounds.length; low < high;) {
     const middle = (low + high) >>> 1;
     if (compare(bounds[middle] as Labels, labels) <= 0) low = middle + 1;
     else high = middle;

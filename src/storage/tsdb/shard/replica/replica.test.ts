@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteWriter } from '../../../../lib/base/index.ts';
 import {
   Labels,
@@ -181,9 +181,9 @@ async function perform(pair: Pair, step: Step): Promise<void> {
   }
 }
 
-test('a replica returns the same results as its owner, whenever either flushes or the replica restarts', () =>
-  fc.assert(
-    fc.asyncProperty(fc.array(steps, { maxLength: 30 }), (all) =>
+test('a replica returns the same results as its owner, whenever either flushes or the replica restarts', async () =>
+  await fc.assert(
+    fc.property(fc.array(steps, { maxLength: 30 }), (all) =>
       withPair(async (pair) => {
         for (const step of all) await perform(pair, step);
         const expected = printSamples(await readAll(pair.owner));

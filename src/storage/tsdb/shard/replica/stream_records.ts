@@ -111,7 +111,7 @@ export class StreamRecords {
   #defineRemaining(defined: IdSet, into: NewSeries[]): void {
     const remaining = this.#remaining;
     if (remaining === undefined) return;
-    for (const end = into.length + extraDefinitions; into.length < end && remaining.length > 0; )
+    for (const end = into.length + extraDefinitions; into.length < end && remaining.length > 0;)
       this.#define(remaining.pop() as number, defined, into);
     if (remaining.length === 0) [this.#defined, this.#known] = [undefined, undefined];
   }

@@ -46,7 +46,7 @@ async function catchUp(
   const [{ syncSource: source }, batches] = [owner, new ReplicaBatches()];
   const stream = source.stream(true);
   let count = 0;
-  for (let missing = source.missing(noStamps, sequence); missing !== undefined; ) {
+  for (let missing = source.missing(noStamps, sequence); missing !== undefined;) {
     const page = await source.records(missing, bytesMax);
     if (page === undefined || page.hasGaps) return undefined;
     for (const { definitions, record } of page.records.map(({ bytes }) => stream.prepare(bytes)))

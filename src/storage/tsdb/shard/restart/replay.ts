@@ -143,7 +143,7 @@ export class HeadReplay implements RecordSink {
     head.setEpoch(epoch);
     this.#lot.drain((number, column, from) => {
       const ref = this.#refOf(number);
-      for (let i = head.appendColumn(ref, column, from); i < column.count; ) {
+      for (let i = head.appendColumn(ref, column, from); i < column.count;) {
         head.appendOutOfOrder(ref, column.times[i] as number, column.values, i, epoch);
         i = head.appendColumn(ref, column, i + 1);
       }

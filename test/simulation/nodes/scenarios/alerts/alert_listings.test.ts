@@ -141,7 +141,7 @@ for (const [name, nodes, change] of [
       };
       await cluster.pause(20_000);
       const changing = change(leader);
-      for (const endMs = clock.monotonicMs() + 12_000; clock.monotonicMs() < endMs; )
+      for (const endMs = clock.monotonicMs() + 12_000; clock.monotonicMs() < endMs;)
         await Promise.all([check(), check(team), cluster.pause(50)]);
       await changing;
     }));

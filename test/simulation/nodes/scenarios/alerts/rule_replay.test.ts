@@ -1,7 +1,7 @@
 /** Previews and backfills, compared with the same rules running live over the same data. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { PreviewView } from '../../../../../src/alerts/replay/index.ts';
 import { FloatHistogram, Labels, MatchType, type RuleAuthor } from '../../../../../src/lib/model/index.ts';
 import { RulesScene } from './rules_scene.ts';
@@ -16,7 +16,7 @@ const recording = (prefix: string): object[] => [
 ];
 
 async function feed(scene: RulesScene, seed: number, steps: number): Promise<void> {
-  for (const values of fc.sample(fc.array(fc.nat(9), { minLength: 3, maxLength: 3 }), {
+  for (const values of await fc.sample(fc.array(fc.nat(9), { minLength: 3, maxLength: 3 }), {
     seed,
     numRuns: steps,
   })) {

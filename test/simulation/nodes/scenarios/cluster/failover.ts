@@ -21,13 +21,7 @@ export interface FailoverCost {
 
 type PlannedChange = 'restart' | 'drain' | 'join';
 export type FaultName =
-  | PlannedChange
-  | 'kill'
-  | 'killContainer'
-  | 'killAll'
-  | 'cutPower'
-  | 'pause'
-  | 'partition';
+  PlannedChange | 'kill' | 'killContainer' | 'killAll' | 'cutPower' | 'pause' | 'partition';
 type Fault = (cluster: VirtualCluster, victim: VirtualNode) => Promise<void>;
 
 const downMs = 25_000;

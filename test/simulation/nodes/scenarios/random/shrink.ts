@@ -30,7 +30,7 @@ export async function shrink(
   fails: (schedule: HistoryOptions) => Promise<boolean>,
 ): Promise<HistoryOptions> {
   let smallest = failing;
-  for (let at = 0; at < simpler(smallest).length; ) {
+  for (let at = 0; at < simpler(smallest).length;) {
     const candidate = { ...smallest, ...simpler(smallest)[at] };
     if (await fails(candidate)) smallest = candidate;
     else at++;
