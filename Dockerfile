@@ -21,7 +21,7 @@ RUN node build/image.mjs /image
 
 FROM debian:bookworm-slim
 WORKDIR /app
-ENV NODE_ENV=production PATH=/app/bin:$PATH
+ENV NODE_ENV=production PATH=/app/bin:$PATH LD_LIBRARY_PATH=/app/lib
 RUN useradd --uid 1000 --user-group --create-home --shell /bin/bash node \
   && ln -s /app/bin/node /usr/local/bin/node \
   && mkdir -p /data /cluster /targets /etc/torchring/targets \

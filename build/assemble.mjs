@@ -1,6 +1,7 @@
 /** Puts together a directory that runs without Node.js or npm. The archive, the .deb and the image are made from it. */
 import { cpSync, existsSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { addLibatomic } from './libatomic.mjs';
 import { installedPackages } from './packages.mjs';
 import { sbomOf, sbomPath } from './sbom.mjs';
 import { root, shippedLicenses, shipServer, vendor } from './ship.mjs';
@@ -11,7 +12,7 @@ export const manifest = JSON.parse(read('package.json'));
 
 /** Replaces the launcher's first line. The shell runs the second line, which Node.js reads as a string and a comment. */
 const ownNode = `#!/bin/sh
-':' //; here=$(dirname "$(readlink -f "$0")"); [ -f "$here/launcher.mjs" ] && exec "$here/node" "$0" "$@"; echo "torchring: this file needs the rest of its directory; link to it instead of copying it" >&2; exit 2`;
+':' //; here=$(dirname "$(readlink -f "$0")"); export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$here/../lib"; [ -f "$here/launcher.mjs" ] && exec "$here/node" "$0" "$@"; echo "torchring: this file needs the rest of its directory; link to it instead of copying it" >&2; exit 2`;
 
 /** The UI must have been built. `libraries` are added for other programs than the server. */
 export async function assemble(directory, libraries = []) {
@@ -27,6 +28,7 @@ export async function assemble(directory, libraries = []) {
   );
   for (const path of [...globSync(manifest.files, { cwd: root }), ...installed, 'LICENSE']) copy(path);
   copy(`${node}/bin/node`, 'bin/node');
+  const libatomicLicense = addLibatomic(directory);
   copy('deploy/prometheus.yml', 'prometheus.yml');
   copy('deploy/systemd/torchring.service', 'torchring.service');
   for (const path of globSync('dist/server/node_modules/**/prebuilds/{*,*/*musl*}', { cwd: directory }))
@@ -43,6 +45,9 @@ export async function assemble(directory, libraries = []) {
     libraries.map((library) => vendor(library, join(directory, 'node_modules'))),
   );
   const licenses = shippedLicenses([node, ...installed, ...vendored.flat()]);
-  writeFileSync(join(directory, 'THIRD_PARTY_LICENSES.md'), `# Licences of bundled software\n\n${licenses}`);
+  writeFileSync(
+    join(directory, 'THIRD_PARTY_LICENSES.md'),
+    `# Licences of bundled software\n\n${libatomicLicense}\n${licenses}`,
+  );
   writeFileSync(join(directory, sbomPath), sbomOf(licenses));
 }

@@ -9,10 +9,10 @@ export interface DiskSpace {
   readonly usedBytes: number;
 }
 
-type BlockCounts = Pick<StatsFs, 'bsize' | 'blocks' | 'bfree' | 'bavail'> & { readonly frsize?: number };
+type BlockCounts = Pick<StatsFs, 'bsize' | 'frsize' | 'blocks' | 'bfree' | 'bavail'>;
 
 export function spaceOf({ bsize, frsize, blocks, bfree, bavail }: BlockCounts): DiskSpace {
-  // Blocks are counted in `frsize`, which early releases of Node.js 24 lack. `bsize` is the best size for a transfer:
+  // Blocks are counted in `frsize`, where the platform reports it. `bsize` is the best size for a transfer:
   // the same on most file systems, but 256 times as much in a shared folder of Docker Desktop.
   const unit = frsize || bsize;
   return { totalBytes: blocks * unit, freeBytes: bavail * unit, usedBytes: (blocks - bfree) * unit };

@@ -29,8 +29,7 @@ export function trustSystemRoots(): void {
       ([content, pem]) => !bundled.has(content) && attempt(() => new X509Certificate(pem)) !== undefined,
     )
     .map(([, pem]) => pem);
-  // The function exists from Node.js 24.5 on.
-  if (added.length > 0) tls.setDefaultCACertificates?.([...bundled.values(), ...added]);
+  if (added.length > 0) tls.setDefaultCACertificates([...bundled.values(), ...added]);
 }
 
 const byContent = (pems: readonly string[]): Map<string, string> =>

@@ -181,6 +181,7 @@ test('the archive runs a node and a local cluster, as any user', async (context)
     `node-linux-${process.arch}`,
     '@aws-sdk/client-s3',
     'classic-level',
+    'libatomic',
     're2js',
     'snappy',
     'react',
