@@ -40,7 +40,7 @@ test('uploads and unsent responses get an eighth of the memory limit, and less a
   for (const name of ['uploads', 'unretriedUploads', 'responses'] as const) {
     const mebibytes = (usedShare: number) =>
       fill(entrancesOf(1024 * mebibyte, usedShare)[name], mebibyte) / mebibyte;
-    assert.deepEqual([0, 0.75, 0.95].map(mebibytes), [128, 58, 16], name);
+    assert.deepEqual([0, 0.75, 0.95].map(mebibytes), [128, 58, 8], name);
   }
   assert.equal(entrancesOf(1024 * mebibyte).bodyBytesMax, 256 * mebibyte);
 });
