@@ -98,6 +98,8 @@ try {
   rmSync(out, { recursive: true, force: true });
   print('Bundling the server');
   await assemble(join(work, name));
+  // Node.js' debug symbols are an eighth of the archive. Addons and native stack traces use the dynamic symbols, which stay.
+  run(join(work, name), 'strip', 'bin/node');
   print('Compressing');
   const files = [buildArchive(), buildDeb()];
   writeFileSync(join(out, 'SHA256SUMS'), run(out, 'sha256sum', ...files));

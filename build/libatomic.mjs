@@ -15,12 +15,8 @@ export function addLibatomic(directory) {
   copyFileSync(path, join(directory, 'lib', file));
 
   // biome-ignore lint/suspicious/noTemplateCurlyInString: the format of dpkg-query
-  const source = output(
-    'dpkg-query',
-    '--show',
-    '--showformat=${source:Package}=${source:Version}',
-    'libatomic1',
-  );
+  const format = '--showformat=${source:Package}=${source:Version}';
+  const source = output('dpkg-query', '--show', format, 'libatomic1');
   const system = /^PRETTY_NAME="(.*)"/m.exec(readFileSync('/etc/os-release', 'utf8'))?.[1];
   const terms = readFileSync(new URL('linked/libatomic.txt', import.meta.url), 'utf8');
   const origin = `lib/${file} is the unchanged file of ${system}. "apt-get source ${source}" fetches its source code there.`;

@@ -1,4 +1,5 @@
 /** A node as a process. Every test and benchmark takes a node's command line from here. */
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterOverview } from '../../src/server/api/index.ts';
 import { Server, type ServerOptions } from './child.ts';
@@ -52,6 +53,12 @@ export function nodeWords(spec: NodeSpec, directory: string, ports: readonly num
   return [...(preload === undefined ? [] : [`--import=${preload}`]), program, 'node', ...own, ...flags];
 }
 
+/** Another release runs on the Node.js that it shipped with, as it does for its users. */
+function executableOf({ program = currentProgram }: NodeSpec): string {
+  const shipped = join(program, '../../node_modules/.bin/node');
+  return program !== currentProgram && existsSync(shipped) ? shipped : process.execPath;
+}
+
 export class TestNode extends Server {
   readonly id: string;
   readonly spec: NodeSpec;
@@ -66,7 +73,8 @@ export class TestNode extends Server {
   constructor(spec: NodeSpec, directory: string, ports: readonly number[]) {
     const words = nodeWords(spec, directory, ports);
     const value = (flag: string): string => lastValue(words, flag) ?? '';
-    super(spec.name, words, join(directory, `${spec.name}.log`), value('web.listen-address'), spec);
+    const options = { executable: executableOf(spec), ...spec };
+    super(spec.name, words, join(directory, `${spec.name}.log`), value('web.listen-address'), options);
     this.id = value('node.id');
     this.spec = spec;
     this.ports = ports;
