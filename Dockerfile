@@ -1,5 +1,7 @@
 # One image for every node. The stages are separate so that a change to the server repeats neither the install nor the UI build.
 FROM node:26-bookworm-slim AS dependencies
+# Node.js needs this library, and the build copies it into the image.
+RUN apt-get update && apt-get install -y --no-install-recommends libatomic1 && rm -rf /var/lib/apt/lists/*
 WORKDIR /app
 COPY package.json package-lock.json ./
 COPY build/rocksdb ./build/rocksdb
