@@ -64,7 +64,10 @@ export async function runNode(flags: ParsedNodeFlags, workers: EarlyWorkers): Pr
  */
 function exitAtOnce(): void {
   const { execPath, platform } = process;
-  if (platform !== 'win32' && existsSync(execPath)) process.execve?.(execPath, [execPath, '--eval', '0'], {});
+  // The packaged Node.js finds libatomic through this variable. Others, such as NODE_OPTIONS, must not reach the empty program.
+  const { LD_LIBRARY_PATH = '' } = process.env;
+  if (platform !== 'win32' && existsSync(execPath))
+    process.execve?.(execPath, [execPath, '--eval', '0'], { LD_LIBRARY_PATH });
   process.exit(0);
 }
 
