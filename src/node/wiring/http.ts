@@ -54,7 +54,7 @@ const routes = [
   usageRoutes,
 ];
 /** How long a stopping node lets HTTP requests finish: well below what container runtimes wait before they kill. */
-const requestsDeadlineMs = 3_000;
+export const requestsDeadlineMs = 3_000;
 
 export class HttpServer {
   readonly #node: NodeApi;

@@ -25,6 +25,7 @@ import {
   type Random,
   Registry,
   seededRandom,
+  within,
 } from '../../../../src/lib/base/index.ts';
 import { callThread } from '../../../../src/lib/calls/index.ts';
 import {
@@ -42,6 +43,7 @@ import { bucketSettings } from '../../../../src/node/flags/bucket_flags.ts';
 import type { WorkerSettings } from '../../../../src/node/index.ts';
 import { clusterState } from '../../../../src/node/peers/cluster_state.ts';
 import { type ClusterContext, createContext } from '../../../../src/node/wiring/context.ts';
+import { requestsDeadlineMs } from '../../../../src/node/wiring/http.ts';
 import { remoteBackend } from '../../../../src/node/wiring/remote.ts';
 import { type NodeServices, startServices } from '../../../../src/node/wiring/services.ts';
 import { startWorker } from '../../../../src/node/worker/start_worker.ts';
@@ -129,6 +131,7 @@ export class VirtualNode {
   /** The workers of the latest start. */
   readonly threads: VirtualProcess[] = [];
   #life: Life | undefined;
+  readonly #requests = new Set<Promise<unknown>>();
   /** When it last regained a quorum, on the monotonic clock. */
   #thawedMs = Number.NEGATIVE_INFINITY;
 
@@ -389,10 +392,12 @@ export class VirtualNode {
     this.#parts.log(`====== ${this.id} loses data`);
   }
 
-  /** A clean stop. The node takes no requests meanwhile. */
+  /** A clean stop. As a real node, it takes no new requests, and first lets those in flight finish. */
   async stop(): Promise<void> {
     const life = this.#life;
     this.#life = undefined;
+    if (this.#requests.size > 0)
+      await within(this.#parts.world.clock, requestsDeadlineMs, Promise.allSettled(this.#requests));
     await life?.stop();
     life?.process.end();
   }
@@ -436,12 +441,14 @@ export class VirtualNode {
 
   #serve<T>(run: (life: Life) => Promise<T>): Promise<T> {
     const life = this.#life;
-    return new Promise((resolve, reject) => {
+    const request = new Promise<T>((resolve, reject) => {
       const refuse = (): void => reject(new CodedError('unavailable', `${this.id} is away`));
       if (life?.cluster.shards.readyForService !== true) return refuse();
       const forget = life.process.onEnd(refuse);
       life.process.enter(() => void run(life).then(resolve, reject).finally(forget));
     });
+    this.#requests.add(request);
+    return request.finally(() => this.#requests.delete(request));
   }
 
   ingest(batch: WriteBatch): Promise<IngestOutcome> {
