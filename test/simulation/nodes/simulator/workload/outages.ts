@@ -37,6 +37,10 @@ export class Outages {
   readonly #sources: readonly Source[];
   readonly #startMs: number;
   #pushedMs: number;
+  /** By job. */
+  readonly #targets = new Map<string, string>();
+  /** A target that a reload replaces is due until the last node has applied it, which a paused node does late. */
+  readonly #replaced: { job: string; target: string; fromMs: number; untilMs: number }[] = [];
 
   constructor(clients: Clients) {
     this.#clients = clients;
@@ -107,10 +111,17 @@ export class Outages {
       interval: `${intervalMs}ms`,
       rules: [{ record: metric, expr: `count(${input?.metric}) or vector(0)` }],
     }));
-    await during(() => {
+    await during(async () => {
       cluster.note(`====== configure ${JSON.stringify(jobs)} ${recorded.map(({ metric }) => metric)}`);
       for (const source of wanted) if (!isConfigured(source)) source.due.push([this.#nowMs, Infinity]);
-      return cluster.reload({ sections: { scrape_configs: jobs }, rules: JSON.stringify({ groups }) });
+      const fromMs = this.#nowMs;
+      await cluster.reload({ sections: { scrape_configs: jobs }, rules: JSON.stringify({ groups }) });
+      for (const { job_name: job, static_configs } of jobs) {
+        const [target, next] = [this.#targets.get(job), String(static_configs[0]?.targets[0])];
+        if (target !== undefined && target !== next)
+          this.#replaced.push({ job, target, fromMs, untilMs: this.#nowMs });
+        this.#targets.set(job, next);
+      }
     });
     await cluster.whole();
     for (const source of this.#sources)
@@ -137,7 +148,10 @@ export class Outages {
   }
 
   /** Waits for a result that has no warnings other than those of gaps. */
-  async #read({ metric }: Source, [fromMs, toMs]: Span): Promise<{ timesMs: number[]; gaps: string[] }> {
+  async #read(
+    { metric }: Pick<Source, 'metric'>,
+    [fromMs, toMs]: Span,
+  ): Promise<{ timesMs: number[]; gaps: string[] }> {
     const { cluster, world } = this.#clients;
     const found = { timesMs: [] as number[], gaps: [] as string[] };
     const range = { startMs: toMs, endMs: toMs, stepMs: 1, instant: true };
@@ -165,6 +179,19 @@ export class Outages {
     });
   }
 
+  /** The times in which a replaced target was still due, and has no samples. Its successor's samples hide them in `#holesOf`. */
+  async #holesOfReplaced({ metric }: Source): Promise<Span[]> {
+    const holes: Span[] = [];
+    for (const { target, fromMs, untilMs } of this.#replaced.filter(({ job }) => job === metric)) {
+      const series = { metric: `${metric}{instance="${target}"}` };
+      const { timesMs } = await this.#read(series, [this.#startMs, untilMs]);
+      holes.push(
+        ...timesMs.map((ms, i): Span => [ms, timesMs[i + 1] ?? untilMs]).filter(([, b]) => b >= fromMs),
+      );
+    }
+    return holes.filter(([a, b]) => b - a > holeMs.least);
+  }
+
   async #check(source: Source): Promise<void> {
     const { cluster, world } = this.#clients;
     const { metric, kind, input } = source;
@@ -172,7 +199,8 @@ export class Outages {
     if (holes === undefined) return;
     const whole: Span = [this.#startMs, this.#nowMs];
     // Any job may have exposed an unknown metric during its gap.
-    const unscraped = input === undefined ? holes : ((await this.#holesOf(input)) ?? [whole]);
+    const ofJob = input === undefined ? holes : ((await this.#holesOf(input)) ?? [whole]);
+    const unscraped = [...ofJob, ...(await this.#holesOfReplaced(input ?? source))];
     const starts = Array.from({ length: windows }, () => Math.floor(world.between(...whole)));
     for (const [fromMs, toMs] of [whole, ...starts.map((ms): Span => [ms, ms + windowMs])]) {
       const { gaps } = await this.#read(source, [fromMs, toMs]);
