@@ -98,6 +98,23 @@ test('label values cannot add headers, recipients or markup', async (context) =>
   );
 });
 
+for (const [written, recipients, header] of [
+  [', "b@example.test"', ['a', 'b'], 'a@example.test, b@example.test'],
+  [' <b@example.test>', ['b'], '"a@example.test" <b@example.test>'],
+  [' Ops', ['a'], 'Ops <a@example.test>'],
+  [' (Ops', ['a'], 'Ops <a@example.test>'],
+  [', Ops <b@example.test> team', ['a', 'b'], 'a@example.test, Ops team <b@example.test>'],
+] as const) {
+  test(`the mail goes out although "a@example.test${written}" is malformed`, async (context) => {
+    const { notify, lines } = await mailSetup(context, 'require_tls: false');
+    assert.equal(await notify('email', { to: written }), undefined);
+    assert.deepEqual(
+      lines.filter((line) => /^(RCPT|To:)/.test(line)),
+      [...recipients.map((name) => `RCPT TO:<${name}@example.test>`), `To: ${header}`],
+    );
+  });
+}
+
 test('a rejected recipient does not keep the mail from the others', async (context) => {
   const { notify, lines } = await mailSetup(context, 'require_tls: false', { 'RCPT TO:<b': '550 unknown' });
   assert.equal(await notify('email', { to: ', b@example.test' }), undefined);

@@ -3,7 +3,6 @@ import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { promisify } from 'node:util';
-import addressparser from 'nodemailer/lib/addressparser';
 import MimeNode from 'nodemailer/lib/mime-node';
 import SMTPConnection from 'nodemailer/lib/smtp-connection';
 import {
@@ -15,6 +14,7 @@ import {
 } from '../../../lib/http/index.ts';
 import { NotifyError } from '../errors.ts';
 import type { EmailConfig } from './email_config.ts';
+import { headerValue, mailboxesOf } from './mailboxes.ts';
 import { secretValue } from './notifier.ts';
 
 interface Mail {
@@ -52,7 +52,7 @@ const connectTimeoutMs = 10_000;
 const authMethod = 'NEGOTIATED';
 
 function parseAddresses(field: string, text: string): string[] {
-  const addresses = addressparser(text, { flatten: true }).map(({ address }) => address);
+  const addresses = mailboxesOf(text).map(({ address }) => address);
   if (
     addresses.length === 0 ||
     /[\r\n]\S*:/.test(text) ||
@@ -67,7 +67,7 @@ function compose({ headers, text, html }: Mail): Promise<Buffer> {
   const root = new MimeNode('multipart/alternative');
   for (const [name, value] of Object.entries(headers)) {
     // The message's structure decides its content type. A line break would start another header.
-    if (name !== 'Content-Type') root.setHeader(name, value.replace(/[\r\n]+/g, ' '));
+    if (name !== 'Content-Type') root.setHeader(name, headerValue(name, value.replace(/[\r\n]+/g, ' ')));
   }
   if (text !== '' || html === '') root.createChild('text/plain; charset=utf-8').setContent(text);
   if (html !== '') root.createChild('text/html; charset=utf-8').setContent(html);
