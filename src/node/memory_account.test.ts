@@ -274,6 +274,30 @@ test('a full node collects rarely, but before its garbage has filled a margin', 
   assert.deepEqual([most, collections], [918, 10]);
 });
 
+test('a node above a tiny limit does not collect after every allocation', () => {
+  const clock = new VirtualClock();
+  let [garbage, collections] = [0, 0];
+  const account = new MemoryAccount(1_000, withoutTimers(clock), {
+    usedBytes: () => 2_000 + garbage,
+    threadBytes: () => garbage,
+    heapShare: () => 0,
+    bufferBytes: () => 0,
+    garbageBytesMin: 100,
+    collect() {
+      garbage = 0;
+      collections++;
+      clock.advance(1_000);
+      return undefined;
+    },
+  });
+  for (let step = 0; step < 100; step++) {
+    garbage += 10;
+    clock.advance(20);
+    account.reclaim();
+  }
+  assert.equal(collections, 10);
+});
+
 test('the garbage of nine threads together leaves a full node below its limit', () => {
   const clock = new VirtualClock();
   const garbage = Array.from({ length: 9 }, () => 0);

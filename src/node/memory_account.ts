@@ -81,6 +81,8 @@ interface ProcessMemory {
   threadBytes(): number;
   /** The resident part of this thread's young generation. */
   youngBytes?(): number;
+  /** Less garbage is not worth an early collection. With a tiny limit, a thread would otherwise do little else. */
+  readonly garbageBytesMin?: number;
   /** How full this thread's JavaScript heap is, from 0 to 1. */
   heapShare(): number;
   /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
@@ -117,6 +119,7 @@ const processMemory: ProcessMemory = {
     return heap.used_heap_size + heap.external_memory;
   },
   youngBytes: () => youngBytes('physical_space_size'),
+  garbageBytesMin: 2 * 2 ** 20,
   heapShare() {
     const heap = getHeapStatistics();
     return heap.used_heap_size / heap.heap_size_limit;
@@ -366,7 +369,8 @@ export class MemoryAccount implements MemoryUse {
     this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
     const grownBytes = threadBytes - this.#collected.threadBytes;
     const use = { limitBytes: this.limitBytes, usedBytes: this.#reading.usedBytes };
-    if (startMs < this.#collected.againMs && grownBytes < garbageAllowanceBytes(use)) return false;
+    const allowanceBytes = Math.max(garbageAllowanceBytes(use), this.#process.garbageBytesMin ?? 0);
+    if (startMs < this.#collected.againMs && grownBytes < allowanceBytes) return false;
     this.slack.dropCaches?.();
     this.#regrowth.expect();
     const isBegun = this.#process.collect(this.#room('growth') <= 0) === 'begun';
