@@ -11,6 +11,11 @@ import { type Load, memoryUnderLoad } from './load.ts';
 
 const intervalMs = 15_000;
 const warmUpPhases = 3;
+/**
+ * The pods are published in parts, one in each interval. Nine new nodes that create all their series at once saturate two cores,
+ * and then any of the builds misses scrapes before the first phase.
+ */
+const startParts = 4;
 
 export const pods: Load = {
   measures: { CPU: { unit: 's/min' }, 'CPU of the queries': { unit: 's' }, memory: memoryUnderLoad },
@@ -21,7 +26,6 @@ export const pods: Load = {
       await mkdir(place.directory);
       const serving = Fleet.start(200_000 * scale, intervalMs, join(place.directory, 'pods.json'));
       const fleet = scope.adopt(await serving, (started) => started.close());
-      fleet.publish();
       const options = {
         flags: ['--workers=1', '--query.cache-size=0'],
         config: JSON.stringify(fleet.configuration),
@@ -29,8 +33,12 @@ export const pods: Load = {
       const starting = BenchCluster.start({ ...place, ...options, nodes: 3, copies: 2 });
       const cluster = scope.adopt(await starting, (started) => started.kill());
       const url = cluster.nodes[0]?.url ?? '';
+      for (let part = 1; part <= startParts; part++) {
+        fleet.publish(Math.ceil((fleet.pods.length * part) / startParts));
+        await sleep(intervalMs);
+      }
       // A rate needs two scrapes.
-      await sleep(2 * intervalMs);
+      await sleep(intervalMs);
       const fromMs = Date.now();
       return {
         async phase(index) {

@@ -125,8 +125,10 @@ export class Fleet {
     return Math.floor((timeMs - this.#createdMs) / this.intervalMs);
   }
 
-  publish(): void {
-    const groups = this.pods.map(({ labels: { instance, ...labels } }) => ({ targets: [instance], labels }));
+  /** Lists the first `count` pods. */
+  publish(count: number = this.pods.length): void {
+    const listed = this.pods.slice(0, count);
+    const groups = listed.map(({ labels: { instance, ...labels } }) => ({ targets: [instance], labels }));
     writeFileSync(`${this.#targetsFile}.new`, JSON.stringify(groups));
     renameSync(`${this.#targetsFile}.new`, this.#targetsFile);
   }
