@@ -19,12 +19,13 @@ const excerptLengthMax = 50;
 
 export class SampleLabeler {
   readonly #config: ScrapeConfig;
-  readonly #targetLabels: Labels;
+  /** As pairs, because iterating over `Labels` would make them anew for every series. */
+  readonly #targetLabels: readonly (readonly [string, string])[];
   readonly #relabeler: Relabeler;
 
   constructor(config: ScrapeConfig, targetLabels: Labels, relabeler: Relabeler) {
     this.#config = config;
-    this.#targetLabels = targetLabels;
+    this.#targetLabels = [...targetLabels];
     this.#relabeler = relabeler;
   }
 
@@ -75,9 +76,9 @@ export class SampleLabeler {
     const metric = labels.metricName;
     if (metric === '') throw new ScrapeError('series_name', 'missing metric name (__name__ label)');
     let isValid = isValidMetricName(metric, scheme);
-    for (const [name, value] of labels) {
-      isValid &&= isValidLabelName(name, scheme) && value.isWellFormed();
-    }
+    const { flat } = labels;
+    for (let i = 0; i < flat.length; i += 2)
+      isValid &&= isValidLabelName(flat[i] as string, scheme) && (flat[i + 1] as string).isWellFormed();
     if (!isValid) {
       throw new ScrapeError('series_name', `invalid metric name or label names: ${shown(labels)}`);
     }

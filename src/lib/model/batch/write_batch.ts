@@ -8,6 +8,7 @@ import { HistogramPacker, type PackedHistograms } from '../histogram/packed.ts';
 import type { HistogramRow } from '../histogram/row.ts';
 import type { LabelSets } from '../labels/label_sets.ts';
 import type { Labels } from '../labels/labels.ts';
+import { LabelsIndex } from '../labels/labels_map.ts';
 import type { BatchExemplar, BatchMetadata } from './batch_extras.ts';
 
 /**
@@ -57,8 +58,7 @@ export interface WriteBatch {
 
 /** Collects samples and what belongs to them; series are told apart by their labels. */
 export class WriteBatchBuilder {
-  readonly #series: Labels[] = [];
-  readonly #refByKey = new Map<string, number>();
+  readonly #series = new LabelsIndex();
   #refs = new Uint32Array(64);
   #timestamps = new Float64Array(64);
   #values = new Float64Array(64);
@@ -114,7 +114,7 @@ export class WriteBatchBuilder {
     const count = this.#count;
     const histograms = this.#histograms?.finish(count);
     return {
-      series: this.#series,
+      series: this.#series.keys,
       refs: this.#refs.slice(0, count),
       timestamps: this.#timestamps.slice(0, count),
       values: this.#values.slice(0, count),
@@ -140,13 +140,7 @@ export class WriteBatchBuilder {
   }
 
   #refOf(labels: Labels): number {
-    if (labels === this.#series.at(-1)) return this.#series.length - 1;
-    const key = labels.key();
-    const known = this.#refByKey.get(key);
-    if (known !== undefined) return known;
-    const ref = this.#series.push(labels) - 1;
-    this.#refByKey.set(key, ref);
-    return ref;
+    return labels === this.#series.keys.at(-1) ? this.#series.size - 1 : this.#series.add(labels);
   }
 
   #grow(): void {

@@ -269,10 +269,10 @@ function filtered(labels: Labels, names: ReadonlySet<string>, keepsNamed: boolea
 
 /** Edits a label set; setting '' deletes. */
 export class LabelsBuilder {
-  readonly #values: Map<string, string>;
+  readonly #values = new Map<string, string>();
 
-  constructor(base: Labels = Labels.empty) {
-    this.#values = new Map(base);
+  constructor({ flat }: Labels = Labels.empty) {
+    for (let i = 0; i < flat.length; i += 2) this.#values.set(flat[i] as string, flat[i + 1] as string);
   }
 
   get(name: string): string {
