@@ -45,7 +45,7 @@ async function mailSetup(
     lines,
     ...testReceiver(
       context,
-      `email_configs: [{smarthost: '${smarthost}', from: f@example.test, to: ${to}, ${settings}}]`,
+      `email_configs: [{smarthost: '${smarthost}', from: 'f@example.test{{ .CommonLabels.from }}', to: ${to}, ${settings}}]`,
     ),
   };
 }
@@ -114,6 +114,17 @@ for (const [written, recipients, header] of [
     );
   });
 }
+
+test('a malformed sender and a malformed header are repaired too', async (context) => {
+  const settings = `require_tls: false, headers: {reply-to: '"ops@example.test"'}`;
+  const { notify, lines } = await mailSetup(context, settings);
+  assert.equal(await notify('email', { from: ' <noreply@example.test>' }), undefined);
+  assert.deepEqual(lines.filter((line) => /^(MAIL|From:|Reply-To:)/.test(line)).sort(), [
+    'From: "f@example.test" <noreply@example.test>',
+    'MAIL FROM:<noreply@example.test>',
+    'Reply-To: ops@example.test',
+  ]);
+});
 
 test('a rejected recipient does not keep the mail from the others', async (context) => {
   const { notify, lines } = await mailSetup(context, 'require_tls: false', { 'RCPT TO:<b': '550 unknown' });
