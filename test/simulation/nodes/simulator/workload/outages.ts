@@ -32,6 +32,12 @@ const windows = 4;
 
 const isConfigured = ({ due }: Source): boolean => due.at(-1)?.[1] === Infinity;
 
+/** The long pauses after samples within a span. The last pause ends with the span. */
+function holesIn(timesMs: readonly number[], [fromMs, toMs]: Span): Span[] {
+  const own = timesMs.filter((ms) => ms >= fromMs && ms <= toMs).sort((a, b) => a - b);
+  return own.map((ms, i): Span => [ms, own[i + 1] ?? toMs]).filter(([a, b]) => b - a > holeMs.least);
+}
+
 export class Outages {
   readonly #clients: Clients;
   readonly #sources: readonly Source[];
@@ -172,11 +178,7 @@ export class Outages {
     const nowMs = this.#nowMs;
     const { timesMs } = await this.#read(source, [this.#startMs, nowMs]);
     if (timesMs.length === 0) return undefined;
-    return source.due.flatMap(([fromMs, toMs]) => {
-      const own = timesMs.filter((ms) => ms >= fromMs && ms <= toMs).sort((a, b) => a - b);
-      const spans = own.map((ms, i): Span => [ms, own[i + 1] ?? Math.min(toMs, nowMs)]);
-      return spans.filter(([a, b]) => b - a > holeMs.least);
-    });
+    return source.due.flatMap(([fromMs, toMs]) => holesIn(timesMs, [fromMs, Math.min(toMs, nowMs)]));
   }
 
   /** The times in which a replaced target was still due, and has no samples. Its successor's samples hide them in `#holesOf`. */
@@ -185,11 +187,9 @@ export class Outages {
     for (const { target, fromMs, untilMs } of this.#replaced.filter(({ job }) => job === metric)) {
       const series = { metric: `${metric}{instance="${target}"}` };
       const { timesMs } = await this.#read(series, [this.#startMs, untilMs]);
-      holes.push(
-        ...timesMs.map((ms, i): Span => [ms, timesMs[i + 1] ?? untilMs]).filter(([, b]) => b >= fromMs),
-      );
+      holes.push(...holesIn(timesMs, [this.#startMs, untilMs]).filter(([, b]) => b >= fromMs));
     }
-    return holes.filter(([a, b]) => b - a > holeMs.least);
+    return holes;
   }
 
   async #check(source: Source): Promise<void> {
