@@ -14,7 +14,7 @@ export interface AgreedTable {
 
 /** While queries run, the check is refreshed early enough that none has to wait. */
 const refreshMs = 400;
-/** Longer than it takes to elect a leader, or to know that there is none. */
+/** Longer than it takes to elect a leader, or to know that there is none, unless starved nodes have stretched their timeouts. */
 const waitMsMax = 6_000;
 const askMs = 3_000;
 const requestRetryMs = 20;

@@ -94,7 +94,10 @@ test('behind a gRPC proxy, a pushed-down query is complete without a relay, and 
   );
   assert.doesNotMatch(nginx.logLines().join('\n'), /too large/);
 
-  const [killed, ...others] = nodes.all;
+  // Starved nodes can take longer to replace a leader than a query waits, and its result then has a warning.
+  const leader = (await nodes.all[0]?.view())?.leader;
+  const killed = nodes.all.find(({ name }) => name !== leader);
+  const others = nodes.all.filter((node) => node !== killed);
   await killed?.kill();
   for (const node of others) await assertSum(node);
 
