@@ -55,7 +55,10 @@ test('imported history is left out of a comparison of scrapes', async () => {
 
 test('soon after an import, the error says how long to wait', async () => {
   for (const b of [[...imported(2), ...own(2)], imported(2), imported(0)])
-    await assert.rejects(minutesCompared(b), /samples up to .* are the same .* try again in \dm.*--exact/);
+    await assert.rejects(
+      minutesCompared(b),
+      /samples up to .* are the same .* try again in \dm.*--exact and --end/,
+    );
 });
 
 test('a range that is all imported needs --exact', async () => {

@@ -70,7 +70,7 @@ export async function choosePeriod(
     if (sharedMs !== undefined) {
       const advice = wish.endMs === undefined ? `try again in ${more}` : 'choose a later --end';
       throw new Error(
-        `${shared}, and too few were scraped since; ${advice}, or compare the import with --exact`,
+        `${shared}, and too few were scraped since; ${advice}, or compare the import with --exact and --end`,
       );
     }
     throw new Error(
