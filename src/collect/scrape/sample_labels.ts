@@ -19,13 +19,13 @@ const excerptLengthMax = 50;
 
 export class SampleLabeler {
   readonly #config: ScrapeConfig;
-  /** As pairs, because iterating over `Labels` would make them anew for every series. */
-  readonly #targetLabels: readonly (readonly [string, string])[];
+  /** Read through `flat`, because iterating over `Labels` would allocate a pair for each label of each series. */
+  readonly #targetLabels: Labels;
   readonly #relabeler: Relabeler;
 
   constructor(config: ScrapeConfig, targetLabels: Labels, relabeler: Relabeler) {
     this.#config = config;
-    this.#targetLabels = [...targetLabels];
+    this.#targetLabels = targetLabels;
     this.#relabeler = relabeler;
   }
 
@@ -48,7 +48,11 @@ export class SampleLabeler {
     const builder = scrapedBuilder(pairs);
     const exposed = new Set<string>();
     for (let i = 0; i < pairs.length; i += 2) exposed.add(pairs[i] as string);
-    for (const [name, value] of this.#targetLabels) if (!exposed.has(name)) builder.set(name, value);
+    const { flat } = this.#targetLabels;
+    for (let i = 0; i < flat.length; i += 2) {
+      const name = flat[i] as string;
+      if (!exposed.has(name)) builder.set(name, flat[i + 1] as string);
+    }
     return builder;
   }
 
@@ -56,10 +60,12 @@ export class SampleLabeler {
   #renamed(pairs: readonly string[]): LabelsBuilder {
     const builder = scrapedBuilder(pairs);
     const conflicts: [string, string][] = [];
-    for (const [name, value] of this.#targetLabels) {
+    const { flat } = this.#targetLabels;
+    for (let i = 0; i < flat.length; i += 2) {
+      const name = flat[i] as string;
       const scraped = builder.get(name);
       if (scraped !== '') conflicts.push([name, scraped]);
-      builder.set(name, value);
+      builder.set(name, flat[i + 1] as string);
     }
     // Shorter names first, so that `instance` takes exported_instance before a scraped exported_instance moves on.
     conflicts.sort((a, b) => a[0].length - b[0].length);
