@@ -14,6 +14,7 @@ function server(url: string, extra: LabelSet, strayJobs: readonly string[]): Cli
     if (!path.startsWith('query')) return {};
     if (path.startsWith('query?query=time')) return { result: [7200, '7200'] };
     const name = /\b[abc]\b/.exec(form.get('query') ?? '')?.[0];
+    if (name === undefined) return { result: [] };
     const point = [Number(form.get('time') ?? form.get('start')), '1'];
     const metrics = [
       ...['w', 'x', 'y', 'z'].map((job) => ({ job, ...extra })),
@@ -27,11 +28,11 @@ function server(url: string, extra: LabelSet, strayJobs: readonly string[]): Cli
   };
 }
 
-test('a label that all series lack is named once for the series, and once for the queries', async () => {
-  const comparison = await compareServers({
-    clients: [server('http://a', { cluster: 'eu' }, []), server('http://b', {}, ['stray'])],
+const compare = (clients: readonly [Client, Client], expressions: readonly string[]) =>
+  compareServers({
+    clients,
     inputs: {
-      rules: names.map((expr) => ({ place: 'g', name: `R${expr}`, isAlert: true, expr })),
+      rules: expressions.map((expr) => ({ place: 'g', name: `R${expr}`, isAlert: true, expr })),
       dashboards: [],
       notes: [],
     },
@@ -45,6 +46,12 @@ test('a label that all series lack is named once for the series, and once for th
     clock: systemClock,
     progress: () => undefined,
   });
+
+test('a label that all series lack is named once for the series, and once for the queries', async () => {
+  const comparison = await compare(
+    [server('http://a', { cluster: 'eu' }, []), server('http://b', {}, ['stray'])],
+    names,
+  );
   assert.deepEqual(
     comparison.series?.differences.map(({ subject }) => subject),
     ['12 series whose label "cluster" is only on A', '1 series of job "stray" only on B'],
@@ -55,4 +62,17 @@ test('a label that all series lack is named once for the series, and once for th
     text,
     /alert Rc\n.*\n +In 4 of 5 series, label "cluster" is only on A\n.*\n +1 of 5 series differ\n +\{job="stray"\} is only on B/,
   );
+});
+
+test('the conclusion says when every query was empty on both servers', async () => {
+  const conclusion = async (...expressions: string[]) =>
+    reportText(await compare([server('http://a', {}, []), server('http://b', {}, [])], expressions), false)
+      .split('\n')
+      .at(-1);
+  assert.equal(
+    await conclusion('unknown'),
+    'No differences found. No query returned data, so the queries prove nothing.',
+  );
+  assert.equal(await conclusion('unknown', 'a'), 'No differences found.');
+  assert.equal(await conclusion(), 'No differences found.');
 });

@@ -3,7 +3,7 @@ import type { Clock } from '../../lib/base/index.ts';
 import type { Matcher } from '../../lib/model/index.ts';
 import type { Inputs } from './files.ts';
 import { choosePeriod } from './period.ts';
-import { type Query, QueryComparer, type QueryReport } from './queries.ts';
+import { hasAgreed, type Query, QueryComparer, type QueryReport } from './queries.ts';
 import { loadedRules, ruleQueries } from './rules.ts';
 import { compareSeries, type SeriesReport } from './series.ts';
 import { both, type Client, type Pair, Server } from './server.ts';
@@ -58,9 +58,7 @@ export const hasDifferences = ({ targets, rules, alerts, series, queries }: Comp
 
 /** Two empty servers, or a range in the future, have no differences either. */
 export const hasEvidence = ({ series, queries }: Comparison): boolean =>
-  series === null
-    ? queries.some(({ outcome }) => outcome === 'equal' || outcome === 'close')
-    : series.counts[0] > 0;
+  series === null ? queries.some(hasAgreed) : series.counts[0] > 0;
 
 /** Rejects with a message for the operator if the servers cannot be compared. */
 export async function compareServers(options: CompareOptions): Promise<Comparison> {

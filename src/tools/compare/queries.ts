@@ -26,6 +26,9 @@ export interface QueryReport extends Difference {
 
 const examplesMax = 2;
 
+/** Both servers returned data, and it matched. */
+export const hasAgreed = ({ outcome }: QueryReport): boolean => outcome === 'equal' || outcome === 'close';
+
 export const isMuchSlower = ([a, b]: Pair<number>): boolean => b > 2 * a && b > a + 100;
 
 /** The lines that say which server failed or returned an incomplete result. */

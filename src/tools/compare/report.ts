@@ -1,7 +1,7 @@
 /** A comparison as text: the details first, so that the summary stays on the screen. */
 import { formatDuration } from '../../lib/model/index.ts';
 import { type Comparison, hasDifferences, hasEvidence } from './compare.ts';
-import { isMuchSlower, type Outcome, type QueryReport } from './queries.ts';
+import { hasAgreed, isMuchSlower, type Outcome, type QueryReport } from './queries.ts';
 import type { Difference } from './setting.ts';
 
 const shownMax = 10;
@@ -65,7 +65,7 @@ function summary(comparison: Comparison): string[] {
       ];
     },
   );
-  const timed = queries.filter(({ outcome }) => outcome === 'equal' || outcome === 'close');
+  const timed = queries.filter(hasAgreed);
   const times = [0, 1].map((side) => timed.map(({ ms }) => ms[side] ?? 0).sort((a, b) => a - b));
   const timeRow = (name: string, figure: (sorted: number[]) => number | undefined): string[] => [
     name,
@@ -90,8 +90,11 @@ function summary(comparison: Comparison): string[] {
 function conclusion(comparison: Comparison): string {
   if (hasDifferences(comparison)) return 'The servers differ.';
   if (!hasEvidence(comparison)) return 'Neither server has data to compare in this range.';
-  return comparison.queries.some(({ outcome }) => outcome === 'history')
-    ? 'No differences found, except in queries that need more history; --all lists them.'
+  const { queries } = comparison;
+  if (queries.some(({ outcome }) => outcome === 'history'))
+    return 'No differences found, except in queries that need more history; --all lists them.';
+  return queries.length > 0 && !queries.some(hasAgreed)
+    ? 'No differences found. No query returned data, so the queries prove nothing.'
     : 'No differences found.';
 }
 
