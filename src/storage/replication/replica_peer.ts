@@ -17,6 +17,9 @@ import type { RunningReplica } from './replica_messages.ts';
 import { type Probe, type ProbeResult, resultFor, sendProbes } from './sync/probe.ts';
 import { type BlockDeps, type BlockRoute, sendBlock, sendBulk } from './sync/sent_blocks.ts';
 
+export const tickMs = 250;
+/** A longer pause between two ticks means that this thread did not run, as in a garbage collection or a frozen VM. */
+const stalledTickMs = 3 * tickMs;
 /** A replica that rejoins right after a timeout is overloaded rather than down, so its timeout doubles. */
 const timeoutMs = { first: 2_000, max: 8_000, resetAfter: 5 * 60_000 } as const;
 /**
@@ -65,6 +68,9 @@ export class ReplicaPeer {
   readonly #batches = new Map<string, { shards: number[]; epochs: number[]; done: Promise<void> }>();
   #dividingUntilMs: number;
   #respondedMs = Number.NEGATIVE_INFINITY;
+  #tickedMs: number;
+  /** When this thread last ran again after a stall. */
+  #resumedMs = Number.NEGATIVE_INFINITY;
   #proposing = 0;
   #joinedMs = Number.NEGATIVE_INFINITY;
   /** The shard with the fewest replicas is last. */
@@ -84,6 +90,7 @@ export class ReplicaPeer {
     this.#node = node;
     this.#deps = deps;
     this.clock = deps.clock;
+    this.#tickedMs = deps.clock.monotonicMs();
     this.#dividingUntilMs = (deps.splitAtMs ?? Number.NEGATIVE_INFINITY) + afterSplitMs;
     this.link = new PeerLink({
       clock: deps.clock,
@@ -151,9 +158,11 @@ export class ReplicaPeer {
 
   /** Sends this node's status to its followers' state machines, skipping those that it cannot affect. */
   tick(followed: readonly Followed[]): void {
+    const nowMs = this.clock.monotonicMs();
+    if (nowMs - this.#tickedMs > stalledTickMs) this.#resumedMs = nowMs;
+    this.#tickedMs = nowMs;
     // During a split the epochs are outdated, so a proposal would be void.
     if (this.#proposing > 0 || this.#deps.view.isSplitting) return;
-    const nowMs = this.clock.monotonicMs();
     // A node that is late for one shard will be for the others, so it leaves all of them at once.
     const isLate = this.#isLate(followed, nowMs);
     const isUp = this.#deps.view.acceptsSamples(this.#node);
@@ -175,11 +184,13 @@ export class ReplicaPeer {
 
   #isLate(followed: readonly Followed[], nowMs: number): boolean {
     const usualMs = nowMs - this.#timeout.setAtMs > timeoutMs.resetAfter ? timeoutMs.first : this.#timeout.ms;
+    // A stalled thread sends no frames and reads no responses, so the usual timeout begins again when it resumes.
+    const hasJustResumed = nowMs - this.#resumedMs <= usualMs;
     const isLate = followed.some(({ state, follower }) => {
       const sinceMs = follower.writes[0]?.sinceMs ?? nowMs;
       // A follower that works through its queue is busy, and a sync would cost it more than the wait does.
       const isBusy = isCaughtUp(follower) && nowMs - this.#respondedMs <= usualMs;
-      const limitMs = isBusy || sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
+      const limitMs = isBusy || hasJustResumed || sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
     this.#nextTimeout = isLate ? { ms: Math.min(timeoutMs.max, usualMs * 2), setAtMs: nowMs } : this.#timeout;

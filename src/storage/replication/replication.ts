@@ -10,10 +10,8 @@ import { LateDeletions } from './late_deletions.ts';
 import { isCaughtUp } from './machine/progress.ts';
 import { isInSync } from './machine/state.ts';
 import type { LiveReplica, ReplicaMessage } from './replica_messages.ts';
-import { type Followed, type PeerDeps, ReplicaPeer } from './replica_peer.ts';
+import { type Followed, type PeerDeps, ReplicaPeer, tickMs } from './replica_peer.ts';
 import { shardProps } from './shard_actor.ts';
-
-const tickMs = 250;
 
 type Shards = Pick<HostedShards, 'startActors' | 'hosted' | 'store' | 'isMine' | 'host'>;
 
