@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Clock, reclaimRoomFor, roomFor } from '../lib/base/index.ts';
+import { Labels } from '../lib/model/index.ts';
 import { type MemoryUser, Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
+import { SeriesReserve } from '../storage/tsdb/index.ts';
 import { bodyMemory, MemoryAccount } from './memory_account.ts';
 import { defaultBudgets } from './memory_budgets.ts';
 import { ledgerTable } from './read_ledger.ts';
@@ -458,4 +460,29 @@ test('a reading is reused for longer while much memory is free', () => {
     return readings;
   };
   assert.deepEqual([1, 8.5].map(readingsInASecond), [2, 50]);
+});
+
+/** Refuses a new series for a follower's sake, at that use of memory. */
+function refuseSeries(node: ReturnType<typeof nodeWith>, now: { used: number; cached?: number }): void {
+  const { account: memory, clock } = node;
+  Object.assign(node.process, now);
+  clock.advance(1_000);
+  const series = new SeriesReserve({ clock, memory, series: 0, isFollowerLow: () => true });
+  const labels = Labels.fromRecord({ __name__: 'requests', job: 'shop' });
+  assert.notEqual(series.take({ labels, isRuleResult: false, freeSlots: Infinity }), undefined);
+}
+
+test('a full node that refuses new series serves no large query when its memory falls for a moment', () => {
+  const node = nodeWith();
+  refuseSeries(node, { used: 85 });
+  const refused = Array.from({ length: 6 }, () => node.refusedAt({ used: 80 }));
+  assert.deepEqual(refused, ['queries', 'queries', 'queries', 'queries', '', '']);
+});
+
+test('a node that has room, or only caches in it, serves large queries while it refuses series for a follower', () => {
+  for (const cached of [0, 6]) {
+    const node = nodeWith();
+    refuseSeries(node, { used: 80, cached });
+    assert.equal(node.refusedAt({}), '');
+  }
 });

@@ -248,7 +248,7 @@ export class MemoryAccount implements MemoryUse {
   /** Whether rules or new series need the memory that queries hold. */
   get mustQueriesGiveWay(): boolean {
     this.#recentReading();
-    return this.ledger.isRuleWaiting || this.#room('growth') <= 0;
+    return this.ledger.areQueriesBlocked || this.#room('growth') <= 0;
   }
 
   /** If there is no room for that class of work, empties this thread's caches and collects its garbage. Cheap otherwise. */
@@ -278,7 +278,7 @@ export class MemoryAccount implements MemoryUse {
    * Caches and garbage are freed before a refusal.
    */
   refusal(bytes: number, user: MemoryUser): MemoryRefusal | undefined {
-    if (user === 'query' && this.ledger.isRuleWaiting) return 'full';
+    if (user === 'query' && this.ledger.areQueriesBlocked) return 'full';
     // New alerts stay in memory for many minutes. So they are refused at 88% of the limit, like the series of a
     // fast-growing source, which leaves memory for evaluating the other rules.
     const work = user === 'rule' ? 'essential' : 'growth';
@@ -286,10 +286,19 @@ export class MemoryAccount implements MemoryUse {
     let refusal = decide();
     if (refusal !== undefined && this.#free()) refusal = decide();
     if (refusal === 'queries') {
-      this.ledger.noteWaitingRule();
+      this.ledger.blockQueries();
       this.#hurryQueries();
     }
     return refusal;
+  }
+
+  /**
+   * A collection often takes a node below 84% for a moment, in which new series are still refused. Large queries must not
+   * get that memory either. A node that has room, and refuses series only for a follower's sake, still serves them.
+   */
+  noteRefusedSeries(): void {
+    this.reclaim('queries');
+    if (roomFor('queries', this) <= 0) this.ledger.blockQueries();
   }
 
   /**

@@ -7,7 +7,7 @@ import { type Clock, repeat, type Timer } from '../lib/base/index.ts';
 export type LedgerTable = Int32Array<SharedArrayBuffer>;
 
 /** Sizes are stored in KiB. */
-const columns = { pending: 0, queries: 1, isRuleWaiting: 2, regrowth: 3 } as const;
+const columns = { pending: 0, queries: 1, areQueriesBlocked: 2, regrowth: 3 } as const;
 const rowLength = 4;
 
 /** Row 0 belongs to the control thread, and the others to the workers. */
@@ -23,7 +23,7 @@ interface Period {
   peakBytes: number;
   /** The sum of all that they took. */
   takenBytes: number;
-  isRuleWaiting: boolean;
+  areQueriesBlocked: boolean;
 }
 
 export interface LedgerRow {
@@ -67,9 +67,9 @@ export class ReadLedger {
     return 1024 * this.#sum(columns.queries);
   }
 
-  /** Whether a rule in any thread was refused memory that queries hold, in the last seconds. */
-  get isRuleWaiting(): boolean {
-    return this.#sum(columns.isRuleWaiting) > 0;
+  /** Whether any thread has lately refused memory to a rule or a new series, which come before large queries. */
+  get areQueriesBlocked(): boolean {
+    return this.#sum(columns.areQueriesBlocked) > 0;
   }
 
   /** The memory that forced collections have just released, and that the threads will use again. See young_regrowth.ts. */
@@ -105,8 +105,9 @@ export class ReadLedger {
     this.#publish();
   }
 
-  noteWaitingRule(): void {
-    this.#period().isRuleWaiting = true;
+  /** Lasts for four to five seconds. */
+  blockQueries(): void {
+    this.#period().areQueriesBlocked = true;
     this.#publish();
   }
 
@@ -116,7 +117,7 @@ export class ReadLedger {
   }
 
   #beginPeriod(): Period {
-    const period = { peakBytes: this.#heldBytes, takenBytes: 0, isRuleWaiting: false };
+    const period = { peakBytes: this.#heldBytes, takenBytes: 0, areQueriesBlocked: false };
     this.#periods = [...this.#periods.slice(-periodsKept), period];
     return period;
   }
@@ -125,21 +126,21 @@ export class ReadLedger {
     this.#deps.onPeriod(this.#period().takenBytes);
     this.#beginPeriod();
     this.#publish();
-    if (this.#periods.some(({ peakBytes, isRuleWaiting }) => peakBytes >= 1 || isRuleWaiting)) return;
+    if (this.#periods.some(({ peakBytes, areQueriesBlocked }) => peakBytes >= 1 || areQueriesBlocked)) return;
     this.#timer?.cancel();
     [this.#timer, this.#periods] = [undefined, []];
   }
 
   #publish(): void {
-    let [peakBytes, takenBytes, isRuleWaiting] = [0, 0, false];
+    let [peakBytes, takenBytes, areQueriesBlocked] = [0, 0, false];
     for (const period of this.#periods) {
       peakBytes = Math.max(peakBytes, period.peakBytes);
       takenBytes += period.takenBytes;
-      isRuleWaiting ||= period.isRuleWaiting;
+      areQueriesBlocked ||= period.areQueriesBlocked;
     }
     const bytes = Math.max(peakBytes, Math.min(takenBytes, this.#deps.garbageBytesMax));
     this.#store(columns.queries, Math.round(bytes / 1024));
-    this.#store(columns.isRuleWaiting, Number(isRuleWaiting));
+    this.#store(columns.areQueriesBlocked, Number(areQueriesBlocked));
   }
 
   #store(column: number, value: number): void {

@@ -13,6 +13,8 @@ export interface MemoryUse {
   reclaim?(): void;
   /** Reports that so many bytes of long-lived objects, such as removed targets, have become garbage. */
   discard?(bytes: number): void;
+  /** Reports that a new series was refused. */
+  noteRefusedSeries?(): void;
 }
 
 /**

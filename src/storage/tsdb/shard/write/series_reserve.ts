@@ -150,7 +150,7 @@ export class SeriesReserve {
   take({ labels, isRuleResult, freeSlots }: SeriesRequest): Refusal | undefined {
     const metric = labels.get(metricNameLabel) ?? '';
     if (isReportSeries(labels)) return undefined;
-    const { series, isFollowerLow } = this.#options;
+    const { series, isFollowerLow, memory } = this.#options;
     const isForFollower = isFollowerLow?.() === true && !this.checkMemoryLow();
     const free = Math.min(
       series * (isForFollower ? followerShare : 1) - this.#used,
@@ -159,6 +159,7 @@ export class SeriesReserve {
     );
     const cause = isRuleResult ? this.#takeForRule(labels, free) : this.#takeForJob(labels, metric, free);
     if (cause === undefined) return undefined;
+    memory.noteRefusedSeries?.();
     const limit =
       freeSlots < freeSlotsLow
         ? `a store is close to its limit of ${slotsMax} series`
