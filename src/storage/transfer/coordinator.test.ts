@@ -38,9 +38,11 @@ test('a block that the owner has already is stored again only if a replica lacks
   });
 });
 
-test('a long block that a replica cannot check is not acknowledged', async () => {
-  const refusal = { added: 0, isTooLong: true };
-  assert.deepEqual((await coordinate(write, { c: refusal })).response, refusal);
+test('a block that a replica finds too long or misplaced, and so cannot check, is not acknowledged', async () => {
+  for (const reason of ['isTooLong', 'isMisplaced']) {
+    const refusal = { added: 0, [reason]: true };
+    assert.deepEqual((await coordinate(write, { c: refusal })).response, refusal);
+  }
 });
 
 test('reads go to the in-sync replica with the longest history', async () => {

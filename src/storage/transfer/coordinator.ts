@@ -67,7 +67,8 @@ async function coordinate(bytes: Uint8Array, table: ShardTable, deps: Coordinato
     return response;
   // The owner may have the samples from an attempt that did not reach every replica.
   const checks = await Promise.all(others.map((node) => call(node, { ...request, mode: 'check' })));
-  const refusal = checks.find((check) => countsOf(check).isTooLong);
+  // A replica that refuses the block has compared nothing. It may know newer placement rules than the owner.
+  const refusal = checks.find((check) => countsOf(check).isTooLong || countsOf(check).isMisplaced);
   if (refusal !== undefined) return refusal;
   const lacking = checks.find((check) => countsOf(check).added > added);
   if (lacking === undefined) return response;
