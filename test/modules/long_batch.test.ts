@@ -193,6 +193,7 @@ test('a huge target is stored whole and lets others in meanwhile', { timeout: 12
   view.update({ self: 'a', table: { version: 1, shards }, live: ['a'] });
   const alone = { control: undefined as never, peers: undefined as never, moves: undefined as never };
   const replication = new Replication(view, hosted, {
+    spareBytes: () => Infinity,
     ...alone,
     onAhead: () => undefined,
     onHandedOff: () => undefined,

@@ -23,6 +23,7 @@ import type { createHttpClient } from '../../collect/scrape/index.ts';
 import {
   type Clock,
   type Logger,
+  type MemoryClass,
   type MemoryUse,
   NodeClock,
   type Random,
@@ -244,8 +245,8 @@ export async function startWorker(
     unlistedFromMs,
   });
   const sharding = { ...shared, view, hosted, peers, shareBlock: blockSharer(view, hosted, handOver) };
-  const spareBytes = (): number =>
-    Math.max(0, reclaimRoomFor('growth', memory ?? unlimitedMemory)) / layout.workers;
+  const spareBytes = (work: MemoryClass): number =>
+    Math.max(0, reclaimRoomFor(work, memory ?? unlimitedMemory)) / layout.workers;
   const replication = new Replication(view, hosted, {
     ...sharding,
     system,

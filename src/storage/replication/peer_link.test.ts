@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { encodeStatuses, type FrameStatus } from './frames.ts';
-import { PeerLink } from './peer_link.ts';
+import { PeerLink, type SendOptions } from './peer_link.ts';
 
 interface Call {
   readonly names: readonly string[];
@@ -35,10 +35,11 @@ class World {
       return promise;
     },
     onFailure: (reason) => this.failures.push(reason),
+    spareBytes: () => 40 << 20,
   });
 
   /** `stream` serves as a name. */
-  async send(stream: number, { size = 1, mayWait = false } = {}): Promise<void> {
+  async send(stream: number, { size = 1, ...options }: SendOptions & { size?: number } = {}): Promise<void> {
     const frame = {
       shard: 0,
       epoch: 1,
@@ -47,7 +48,7 @@ class World {
       dataEpoch: 0,
       bytes: new Uint8Array(size),
     };
-    void this.link.send([frame], mayWait).then((delivery) => this.delivered.push(`${stream} ${delivery}`));
+    void this.link.send([frame], options).then((delivery) => this.delivered.push(`${stream} ${delivery}`));
     await turn();
   }
 }
@@ -116,6 +117,25 @@ test('a full queue drops all its frames, reports that once, and later frames go 
   await world.calls[0]?.answer('ok');
   await world.calls[1]?.answer('ok');
   assert.deepEqual(world.delivered, ['1 lost', '2 lost', '3 ok']);
+});
+
+test('frames that writes wait for may also take the spare memory, and no more', async () => {
+  const world = new World();
+  const large = { size: 20 << 20, isAwaited: true };
+  for (const stream of [1, 2, 3]) await world.send(stream, large);
+  await world.calls[0]?.answer('ok');
+  await world.send(4, large);
+  assert.deepEqual(world.delivered, ['1 ok']);
+  await world.send(5, large);
+  assert.deepEqual(world.delivered, ['1 ok', '2 lost', '3 lost', '4 lost', '5 lost']);
+});
+
+test('a node that does not respond gets no spare memory', async () => {
+  const world = new World();
+  await world.send(1, { size: 20 << 20, isAwaited: true });
+  await world.calls[0]?.fail();
+  await world.send(2, { size: 20 << 20, isAwaited: true });
+  assert.deepEqual(world.delivered, ['1 lost', '2 lost']);
 });
 
 test('a closed link drops queued and later frames', async () => {

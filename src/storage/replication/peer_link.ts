@@ -7,7 +7,7 @@ import { decodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts
 
 /** Of one message, but for its last frame. */
 const messageBytesMax = 4 << 20;
-/** Undelivered, for each link. */
+/** Undelivered, for each link. Frames that writes wait for may take spare memory in addition. */
 const queueBytesMax = 32 << 20;
 const frameOverheadBytes = 128;
 const retryMs = 200;
@@ -27,6 +27,15 @@ export interface LinkDeps {
   readonly call: (frames: readonly ReplicaFrame[]) => Promise<readonly Uint8Array[]>;
   /** A call failed for this reason and will be retried. */
   readonly onFailure: (reason: string) => void;
+  /** The memory that the queue may take beyond its usual limit. */
+  readonly spareBytes: () => number;
+}
+
+export interface SendOptions {
+  /** The frames are held for batching. */
+  readonly mayWait?: boolean;
+  /** Writes wait until the frames are stored. */
+  readonly isAwaited?: boolean;
 }
 
 /** `lost`: the queue overflowed or the link was closed; the frame will not be sent. */
@@ -69,11 +78,11 @@ export class PeerLink {
     return this.#queueBytes;
   }
 
-  /**
-   * Takes at least one frame. Resolves with `ok`, or with the outcome of the first frame that was not stored. With `mayWait`
-   * the frames are held for batching.
-   */
-  send(frames: readonly ReplicaFrame[], mayWait = false): Promise<Delivery> {
+  /** Takes at least one frame. Resolves with `ok`, or with the outcome of the first frame that was not stored. */
+  send(
+    frames: readonly ReplicaFrame[],
+    { mayWait = false, isAwaited = false }: SendOptions = {},
+  ): Promise<Delivery> {
     const { promise, resolve: done } = Promise.withResolvers<Delivery>();
     this.#isUrgent ||= !mayWait;
     if (!mayWait && this.#pause?.isForBatch === true) this.#pause.end();
@@ -81,7 +90,7 @@ export class PeerLink {
       this.#queue.push({ frame, done, isLast: frame === frames.at(-1) });
       this.#queueBytes += frame.bytes.length + frameOverheadBytes;
     }
-    if (this.#queueBytes > queueBytesMax || this.#isClosed) this.#loseAll();
+    if (this.#isClosed || this.#isFull(isAwaited)) this.#loseAll();
     if (this.#isRunning || this.#queue.length === 0) return promise;
     this.#isRunning = true;
     // Other frames of this event loop turn go in the same message.
@@ -98,6 +107,16 @@ export class PeerLink {
     this.#isClosed = true;
     this.#loseAll();
     this.#pause?.end();
+  }
+
+  /**
+   * Dropping frames that writes wait for gains nothing while the node responds: the next stream would queue the same
+   * records, with the labels of all their series, and overflow again until the node is removed as lagging.
+   */
+  #isFull(isAwaited: boolean): boolean {
+    const excessBytes = this.#queueBytes - queueBytesMax;
+    if (excessBytes <= 0) return false;
+    return !isAwaited || !this.#isReachable || excessBytes > this.#deps.spareBytes();
   }
 
   #loseAll(): void {

@@ -4,7 +4,15 @@
  */
 
 import { isBalancingTo, proposalErrorCodes } from '../../cluster/index.ts';
-import { type Clock, CodedError, type Counter, delay, errorText, type Logger } from '../../lib/base/index.ts';
+import {
+  type Clock,
+  CodedError,
+  type Counter,
+  delay,
+  errorText,
+  type Logger,
+  type MemoryClass,
+} from '../../lib/base/index.ts';
 import { callThread, type Thread } from '../../lib/calls/index.ts';
 import { type ClusterView, changeInSyncCall, type PeerChannel } from '../shards/index.ts';
 import type { BlockCopy } from '../tsdb/index.ts';
@@ -46,8 +54,8 @@ export interface PeerDeps extends BlockDeps {
   readonly moves: Pick<Moves, 'expect' | 'awaitBudget' | 'wholeBytes'>;
   readonly log: Logger;
   readonly catchUps: Counter;
-  /** The memory that this worker may still take. */
-  readonly spareBytes?: () => number;
+  /** The memory that this worker may still take for that class of work. */
+  readonly spareBytes: (work: MemoryClass) => number;
   /** When this worker last split its shards, on the monotonic clock. */
   readonly splitAtMs?: number;
 }
@@ -103,6 +111,7 @@ export class ReplicaPeer {
         return responses;
       },
       onFailure: (reason) => deps.log.debug({ node, err: reason }, 'Failed to replicate samples to a node'),
+      spareBytes: () => deps.spareBytes('essential'),
     });
   }
 
@@ -189,7 +198,7 @@ export class ReplicaPeer {
     const isLate = followed.some(({ state, follower }) => {
       const sinceMs = follower.writes[0]?.sinceMs ?? nowMs;
       // A follower that works through its queue is busy, and a sync would cost it more than the wait does.
-      const isBusy = isCaughtUp(follower) && nowMs - this.#respondedMs <= usualMs;
+      const isBusy = follower.progress.name === 'replicating' && nowMs - this.#respondedMs <= usualMs;
       const limitMs = isBusy || hasJustResumed || sinceMs < this.#dividingUntilMs ? timeoutMs.max : usualMs;
       return nowMs - sinceMs > limitMs && (isInSync(state, follower) || follower.joining !== undefined);
     });
@@ -259,7 +268,7 @@ export class ReplicaPeer {
   /** A node without memory to spare still sends one shard at a time, or it could never give data away. */
   #hasFreeSlot(): boolean {
     const { size } = this.#catchingUp;
-    return size < catchUpsAtOnce && size * spareBytesPerCatchUp <= (this.#deps.spareBytes?.() ?? Infinity);
+    return size < catchUpsAtOnce && size * spareBytesPerCatchUp <= this.#deps.spareBytes('growth');
   }
 
   #needsTurn({ shard }: { readonly shard: number }): boolean {

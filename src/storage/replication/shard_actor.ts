@@ -449,7 +449,8 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       });
     try {
       const frames = (this.#syncs.get(follower) as FollowerSync).framesOf(records, isFirst);
-      void this.#deps.peer(follower.node).link.send(frames, mayWait).then(onDelivery);
+      const options = { mayWait, isAwaited: isAwaited(this.state, follower) };
+      void this.#deps.peer(follower.node).link.send(frames, options).then(onDelivery);
     } catch (error) {
       this.#later(Promise.reject(error));
     }

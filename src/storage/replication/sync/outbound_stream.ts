@@ -61,7 +61,7 @@ export class OutboundStream {
     { stamp, lastDeletion, isBulk, blockRange }: OutboundRecord,
   ): void {
     this.samples += samples;
-    if (definitions !== undefined) this.#add('definitions', definitions);
+    if (definitions !== undefined) for (const part of definitions) this.#add('definitions', part);
     if (blockRange !== undefined) this.blockMark(blockRange, stamp);
     else this.#add('record', isBulk === true ? compressSamples(record) : record, lastDeletion, stamp);
   }

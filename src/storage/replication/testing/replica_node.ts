@@ -88,6 +88,7 @@ export class ReplicaNode {
       },
     };
     this.replication = new Replication(this.view, hosted, {
+      spareBytes: () => Infinity,
       ...shared,
       system,
       control: this.control,

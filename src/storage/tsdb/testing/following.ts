@@ -8,8 +8,8 @@ export function followRecords(
   const stream = owner.syncSource.stream(true);
   stream.follow();
   owner.setReplicator(async (bytes) => {
-    const { definitions, record } = stream.prepare(bytes);
-    await Promise.all([definitions && take(definitions), take(record)]);
+    const { definitions = [], record } = stream.prepare(bytes);
+    await Promise.all([...definitions, record].map(take));
   });
   return take(owner.syncSource.metadataRecord(owner.metadata().values()));
 }

@@ -19,6 +19,12 @@ import { recordOf } from './replica_records.ts';
  */
 const extraDefinitions = 256;
 
+/**
+ * A record of definitions ends at this many characters of labels. The labels of one scrape can take many megabytes, and a
+ * follower that stores them in one message does not respond meanwhile.
+ */
+const definitionsLengthMax = 1 << 20;
+
 const reader = new RecordReader();
 
 export interface StreamDeps {
@@ -29,7 +35,7 @@ export interface StreamDeps {
 
 export interface PreparedRecord {
   /** To be sent first. */
-  readonly definitions?: Uint8Array | undefined;
+  readonly definitions?: readonly Uint8Array[];
   readonly record: Uint8Array;
   /** Samples were left out because their series are not in the head: flushed, deleted, or in the other half of a split. */
   readonly isPartial?: boolean;
@@ -84,8 +90,9 @@ export class StreamRecords {
         parts.definitions.length + parts.exemplars.length + parts.metadata.length;
     this.#defineRemaining(defined, newSeries);
     return {
-      definitions:
-        newSeries.length === 0 ? undefined : recordOf(this.#deps.payload, { ...noSamples, newSeries }),
+      definitions: Array.from(inParts(newSeries), (part) =>
+        recordOf(this.#deps.payload, { ...noSamples, newSeries: part }),
+      ),
       record: isChanged ? this.#encode({ ...parts, definitions: own, exemplars, metadata }) : record,
       isPartial,
       samples: parts.columns.count,
@@ -132,5 +139,15 @@ export class StreamRecords {
     }
     const ref = this.#known.refs.get(id);
     return ref >= 0 && head.idOf(ref) === id ? ref : -1;
+  }
+}
+
+function* inParts(series: readonly NewSeries[]): Generator<NewSeries[]> {
+  let [from, length] = [0, 0];
+  for (let to = 1; to <= series.length; to++) {
+    for (const text of (series[to - 1] as NewSeries).labels.flat) length += text.length;
+    if (length < definitionsLengthMax && to < series.length) continue;
+    yield series.slice(from, to);
+    [from, length] = [to, 0];
   }
 }

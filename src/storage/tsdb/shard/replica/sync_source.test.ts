@@ -49,8 +49,8 @@ async function catchUp(
   for (let missing = source.missing(noStamps, sequence); missing !== undefined;) {
     const page = await source.records(missing, bytesMax);
     if (page === undefined || page.hasGaps) return undefined;
-    for (const { definitions, record } of page.records.map(({ bytes }) => stream.prepare(bytes)))
-      for (const bytes of definitions === undefined ? [record] : [definitions, record]) {
+    for (const { definitions = [], record } of page.records.map(({ bytes }) => stream.prepare(bytes)))
+      for (const bytes of [...definitions, record]) {
         const { batch, epoch } = batches.batchOf(bytes);
         await replica.append(batch, { epoch, nowMs: beginMs, isReplica: true });
       }
@@ -121,3 +121,26 @@ test('records that are still being written are waited for', async () => {
   await appended;
   await directory.close();
 });
+
+test('the definitions that one record needs come in parts of about 1 MiB', () =>
+  withStores(async (owner, replica) => {
+    const scrapeAt = (nowMs: number) => {
+      const sample = (i: number) => [{ __name__: 'a', sql: `${i}`.padEnd(4_096) }, nowMs, i] as const;
+      return owner.append(batchOf(...Array.from({ length: 1_000 }, (_, i) => sample(i))), {
+        epoch: 1,
+        nowMs,
+      });
+    };
+    await scrapeAt(beginMs);
+    const left = owner.lastSequence;
+    await scrapeAt(beginMs + minuteMs);
+    const { syncSource: source } = owner;
+    const page = await source.records(source.missing(noStamps, left) ?? assert.fail(), 1 << 20);
+    const { definitions = [] } = source.stream(true).prepare(page?.records[0]?.bytes ?? assert.fail());
+    assert.deepEqual(
+      definitions.map(({ length }) => Math.round(length / 2 ** 20)),
+      [1, 1, 1, 1],
+    );
+    await catchUp(owner, replica, left, 1 << 20);
+    assert.equal((await readAll(replica)).length, 1_000);
+  }));
