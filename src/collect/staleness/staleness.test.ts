@@ -273,6 +273,68 @@ test('the next owner ends a target that was removed during its first scrape', as
   assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
 });
 
+test("a change of owner does not delay a removed target's markers", async () => {
+  const dueMs = 2.1 * intervalMs;
+  for (const isFirstScrape of [false, true]) {
+    for (const takeoverMs of [5_000, dueMs - 1_000, dueMs + 1_000, 6 * intervalMs]) {
+      const world = new World();
+      const crashing = world.takeOver();
+      const lease = world.open(target);
+      if (isFirstScrape) lease.close();
+      await world.scrape(lease, ['a'], 4_000);
+      lease.close();
+      crashing.stop();
+      await world.scheduler.runFor(takeoverMs - 4_000);
+      world.takeOver();
+      if (takeoverMs < dueMs) await world.scheduler.runFor(dueMs - takeoverMs - 1);
+      assert.deepEqual(world.markers, []);
+      await world.scheduler.runFor(1);
+      assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
+    }
+  }
+});
+
+test('after an outage, a target that was not removed has an interval to be discovered', async () => {
+  for (const wasAddedAgain of [false, true]) {
+    const { world, lease } = await scrapedOnce(['a']);
+    if (wasAddedAgain) {
+      lease.close();
+      await world.scrape(world.open(target), ['a']);
+    }
+    world.owner?.stop();
+    await world.scheduler.runFor(3 * intervalMs);
+    world.takeOver();
+    await world.scheduler.runFor(intervalMs - 1);
+    await world.scrape(world.open(target), ['a'], 3 * intervalMs);
+    assert.deepEqual(world.markers, []);
+  }
+});
+
+test("a new owner waits for a removed target's slow last scrape", async () => {
+  const { world, lease } = await scrapedOnce(['a']);
+  await world.scheduler.runFor(2 * intervalMs);
+  const lastMs = world.nowMs;
+  lease.close();
+  world.takeOver();
+  await world.scheduler.runFor(intervalMs - 1);
+  for (const name of [heartbeat, 'a']) world.write({ ...own, __name__: name }, 1, lastMs);
+  await world.scheduler.runFor(2 * intervalMs);
+  assert.deepEqual(world.markers, ['a@34000', `${heartbeat}@34000`]);
+});
+
+test('a new owner does not mark a removed target that is scraped again elsewhere, or from an incomplete read', async () => {
+  for (const isHidden of [false, true]) {
+    const { world, lease } = await scrapedOnce(['a']);
+    lease.close();
+    world.owner?.stop();
+    for (let i = 0; i < 3; i++) await world.scrape(undefined, ['a']);
+    if (isHidden) world.hidden = heartbeat;
+    world.takeOver();
+    await world.scrape(undefined, ['a']);
+    assert.deepEqual(world.markers, []);
+  }
+});
+
 test('a new owner ends a listed target only when it knows all targets of the job', async () => {
   const { world } = await scrapedOnce(['a']);
   const node = world.takeOver(false);

@@ -230,7 +230,20 @@ export class Staleness {
     // No node has scraped it. Discovery may withdraw thousands of such targets at once.
     if (writer.kind === 'target' && !isLocal && listed === undefined && running.firstMs === undefined) return;
     const scrapedMs = writer.kind === 'target' && !writer.isShared ? instance.lastMs : undefined;
-    this.#end(writer, shard, { isLocal, hasVanished: listed !== undefined, scrapedMs });
+    const removed = this.#asRemoved(writer);
+    if (!isLocal && removed !== writer) this.#listEnded(removed, shard);
+    this.#end(removed, shard, { isLocal, hasVanished: listed !== undefined, scrapedMs });
+  }
+
+  /** A shared target's wait restarts at a new owner, since a failover may also delay the writer that continues its series. */
+  #asRemoved(writer: Writer): Writer {
+    if (writer.kind === 'rule' || writer.isShared) return writer;
+    return { ...writer, removedMs: Math.floor(this.#deps.clock.nowMs()) };
+  }
+
+  /** For the shard's next owner. A failure is not retried, since this owner is about to write the markers itself. */
+  #listEnded(writer: Writer, shard: number): void {
+    this.#lists.set(shard, writer.id, JSON.stringify(writer)).catch(() => undefined);
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
@@ -284,7 +297,7 @@ export class Staleness {
     else if (this.#lists.owns(shard)) {
       // This may have been its first run here. The shard's next owner ends only the writers that are listed.
       if (isLocal !== true && this.#lists.get(shard, id) === undefined)
-        this.#lists.set(shard, id, JSON.stringify(writer)).catch(() => undefined);
+        this.#listEnded(this.#asRemoved(writer), shard);
       this.#end(writer, shard, {});
     } else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
   }
@@ -362,10 +375,9 @@ export class Staleness {
     const { clock } = this.#deps;
     const { intervalMs } = writer;
     const startMs = clock.monotonicMs();
-    const isShared = writer.kind === 'rule' || writer.isShared;
     const untilDueMs = (lastMs = 0): number =>
       Math.floor(lastMs + intervalMs * removedTargetIntervals - clock.nowMs());
-    let waitMs: number | undefined = intervalMs * (isShared ? sharedGraceIntervals : 1);
+    let waitMs: number | undefined = graceLeftMs(writer, clock.nowMs());
     // The clock may have been set back since the scrape.
     if (scrapedMs !== undefined)
       waitMs = Math.max(waitMs, Math.min(untilDueMs(scrapedMs), removedTargetIntervals * intervalMs));
@@ -396,6 +408,17 @@ export class Staleness {
   }
 }
 
+/**
+ * The time left for an ended writer's last run to be stored, or for a successor to start. It counts from a target's removal,
+ * whichever owner saw that. A target that is merely absent gets all of it, because its discovery may lag after an outage.
+ */
+function graceLeftMs(writer: Writer, nowMs: number): number {
+  const { intervalMs } = writer;
+  if (writer.kind === 'rule' || writer.isShared) return intervalMs * sharedGraceIntervals;
+  const passedMs = Math.max(0, Math.floor(nowMs - (writer.removedMs ?? nowMs)));
+  return Math.max(0, intervalMs - passedMs);
+}
+
 /** The newest run that all instances have completed or passed. */
 function completedMs({ instances }: Running): number | undefined {
   const oldestMs = Math.min(...instances.map(({ lastMs }) => lastMs ?? Number.NEGATIVE_INFINITY));
@@ -411,5 +434,7 @@ function expectLeftovers(running: Running): void {
 /** Equal for writers whose series are found in the same way. */
 const searchText = (writer: Writer): string =>
   JSON.stringify(
-    writer.kind === 'target' ? { ...writer, job: '', intervalMs: 0, fetcher: undefined } : writer,
+    writer.kind === 'target'
+      ? { ...writer, job: '', intervalMs: 0, fetcher: undefined, removedMs: undefined }
+      : writer,
   );

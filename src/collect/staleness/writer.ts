@@ -31,6 +31,8 @@ export interface TargetWriter extends Common {
   readonly tracksTimestamps: boolean;
   /** The node that must send the requests, whichever owns the target. */
   readonly fetcher?: string | undefined;
+  /** When the shard's owner stopped scraping the target because it was removed. Never set for a shared target. */
+  readonly removedMs?: number;
 }
 
 /** The rules of one group that have the same name. */
