@@ -72,6 +72,7 @@ export type { Replicate, ReplicateOptions } from './shard/replica/replicate.ts';
 export type { StoredSeries } from './shard/replica/shard_scan.ts';
 export { rangeOfSlices } from './shard/replica/slice_sources.ts';
 export type { PreparedRecord, StreamRecords } from './shard/replica/stream_records.ts';
+export type { MissingRecords } from './shard/replica/sync_source.ts';
 export { IdTable } from './shard/restart/id_table.ts';
 export type {
   AppendOptions,

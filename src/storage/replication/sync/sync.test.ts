@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { CodedError } from '../../../lib/base/index.ts';
 import { FloatHistogram, Labels, Matcher, MatchType, WriteBatchBuilder } from '../../../lib/model/index.ts';
 import { type BlockCopy, openStoreDirectory, type ShardStore } from '../../tsdb/index.ts';
-import { batchOf, storeOptions } from '../../tsdb/testing/fixtures.ts';
+import { batchOf, type Row, storeOptions } from '../../tsdb/testing/fixtures.ts';
 import { MemoryDisk } from '../../tsdb/testing/memory_engine.ts';
 import { copyShard } from '../../tsdb/testing/shard_copy.ts';
 import { beginMs, Pair } from '../testing/pair.ts';
@@ -458,4 +458,28 @@ test('while a deletion is delayed, newer samples are stored and older ones wait'
   void pair.scrapeNow();
   await pair.pass(1_000);
   assert.deepEqual(await pair.samplesOfA(), [60, 60]);
+});
+
+test('a catch-up cuts its messages by the labels that their records need', async (context) => {
+  const pair = await Pair.open(context);
+  const scrapeTargets = async () => {
+    const timeMs = beginMs + pair.second++ * 1000;
+    for (let target = 0; target < 12; target++) {
+      const row = (i: number): Row => [{ __name__: 'q', sql: `${target} ${i}`.padEnd(32_768) }, timeMs, i];
+      const batch = batchOf(...Array.from({ length: 64 }, (_, i) => row(i)));
+      await pair.scheduler.runUntilSettled(pair.a.append(batch));
+    }
+  };
+  await scrapeTargets();
+  await pair.miss(scrapeTargets);
+  const mebibytes: number[] = [];
+  pair.intercept = (frames) => {
+    mebibytes.push(Math.round(frames.reduce((sum, { bytes }) => sum + bytes.length, 0) / 2 ** 20));
+    return undefined;
+  };
+  await pair.assertCaughtUp();
+  assert.deepEqual(
+    mebibytes.filter((size) => size > 0),
+    [16, 8],
+  );
 });

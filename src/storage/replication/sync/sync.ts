@@ -10,7 +10,10 @@ import {
   type BlockCopy,
   type BlockHeader,
   type Missing,
+  type MissingRecords,
+  type PreparedRecord,
   type ShardReader,
+  type Stamp,
   type StampVector,
   storedBytes,
   type TimeRange,
@@ -19,6 +22,8 @@ import type { OutboundStream } from './outbound_stream.ts';
 
 /** Small enough for the receiver to store within its deadline without delaying its scrapes. */
 const messageBytes = 1 << 20;
+/** The labels that a message of records needs can be far larger than the records, and gRPC refuses a message over 64 MiB. */
+const definitionsBytesMax = 16 << 20;
 
 /** About what a new replica is sent. */
 export const transferBytesOf = (store: ShardReader): number =>
@@ -88,12 +93,12 @@ export class Sync {
     this.#assertWanted();
     const { stream } = this.#route;
     const lastDeletion = this.#view.deletions.appliedTo(span);
-    const records = page.records.map(({ bytes, stamp }) => ({ prepared: stream.prepare(bytes), stamp }));
+    const { records, throughSequence } = prepareMessage(page, stream);
     if (page.hasGaps || records.some(({ prepared }) => prepared.isPartial))
       await this.#sendBlocks(source.blockRangesSince(from, true));
     for (const { prepared, stamp } of records) stream.record(prepared, { stamp, lastDeletion });
     await this.#route.flush('records');
-    this.#sentThrough = page.throughSequence;
+    this.#sentThrough = throughSequence;
   }
 
   async #sendReceivedBlocks(from: number): Promise<void> {
@@ -161,4 +166,22 @@ export class Sync {
     if (this.#route.isOver() || store.isRetired || store.incarnation !== this.#incarnation)
       throw new CodedError(actorErrorCodes.unavailable, `shard ${store.shard} has moved or was split`);
   }
+}
+
+/** Prepares as many of the page's first records as fit into one message. */
+function prepareMessage(
+  page: MissingRecords,
+  stream: OutboundStream,
+): { records: { prepared: PreparedRecord; stamp: Stamp | undefined }[]; throughSequence: number } {
+  const records = [];
+  let [definitionsBytes, throughSequence] = [0, -1];
+  for (const { bytes, sequence, stamp } of page.records) {
+    if (definitionsBytes >= definitionsBytesMax && sequence !== throughSequence)
+      return { records, throughSequence };
+    const prepared = stream.prepare(bytes);
+    for (const { length } of prepared.definitions ?? []) definitionsBytes += length;
+    records.push({ prepared, stamp });
+    throughSequence = sequence;
+  }
+  return { records, throughSequence: page.throughSequence };
 }

@@ -26,8 +26,12 @@ interface Deps {
 }
 
 export interface MissingRecords {
-  /** `stamp` is the record's own, if it has one. */
-  readonly records: readonly { readonly bytes: Uint8Array; readonly stamp: Stamp | undefined }[];
+  /** `stamp` is the record's own, if it has one. The records of one part of a head share a `sequence`. */
+  readonly records: readonly {
+    readonly bytes: Uint8Array;
+    readonly sequence: number;
+    readonly stamp: Stamp | undefined;
+  }[];
   readonly throughSequence: number;
   /** Some records have left the WAL, so the blocks that were flushed since have to be sent first. */
   readonly hasGaps: boolean;
@@ -73,10 +77,11 @@ export class SyncSource {
     if (page === undefined) return undefined;
     const records = page.records.flatMap(({ sequence, payload: bytes }) => {
       if (bytes[0] === RecordKind.Samples)
-        return { bytes, stamp: span.kind === 'stamped' ? stampAt(span, sequence) : undefined };
+        return { bytes, sequence, stamp: span.kind === 'stamped' ? stampAt(span, sequence) : undefined };
       const { part, ids } = readHeadPartRecord(bytes);
       return Array.from(samplesOfPart(part, ids), (samples) => ({
         bytes: recordOf(payload, looseRecord(samples)),
+        sequence,
         stamp: undefined,
       }));
     });
