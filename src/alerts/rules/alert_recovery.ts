@@ -111,6 +111,7 @@ export class AlertRecovery {
     const identity = ({ name, labels }: AlertingRule): string => `${name}\n${labels.key()}`;
     const exactly = (rule: AlertingRule): string => identity(rule) + rule.config.expr;
     const before = predecessors(previous.#rules, this.#rules, exactly, identity);
+    const hasSameSlots = previous.#group.schedule.intervalMs === this.#group.schedule.intervalMs;
     for (const [i, rule] of this.#rules.entries()) {
       const from = before[i];
       rule.restored = from?.restored ?? true;
@@ -120,6 +121,7 @@ export class AlertRecovery {
       rule.replaceAlerts(from.alerts);
       rule.isNew = from.isNew;
       rule.hold = from.hold;
+      if (hasSameSlots && from.config.expr === rule.config.expr) rule.lastSlotMs = from.lastSlotMs;
       rule.inheritedActiveAtMs = from.inheritedActiveAtMs;
     }
   }

@@ -116,7 +116,9 @@ export class AlertingRule {
   /** No series are written until the `for` state is restored, because they would hide the state to restore. */
   restored = true;
   /** Activation times from the rule's previous node, by label set, for alerts that the next evaluation finds. */
-  inheritedActiveAtMs: ReadonlyMap<string, number> | undefined;
+  inheritedActiveAtMs: Map<string, number> | undefined;
+  /** The last step that the alerts reflect, on any node. Undefined if it is unknown. */
+  lastSlotMs: number | undefined;
   /** Whether the rule has yet to complete its first evaluation. */
   isNew = true;
   hold: Hold = new Hold();
@@ -156,6 +158,30 @@ export class AlertingRule {
   replaceAlerts(alerts: Iterable<Alert>): void {
     this.#active = new Map();
     for (const alert of alerts) this.#active.set(alert.labels.key(), alert);
+  }
+
+  /**
+   * The label sets of the alerts that were pending when the missed step at `slotMs` was due. An alert that could have fired
+   * at an earlier step is not among them, because it still owes that page.
+   */
+  pendingAt(slotMs: number, intervalMs: number): string[] {
+    const { forMs } = this.config;
+    const wasPending = (activeAtMs: number, firesAtMs = activeAtMs + forMs): boolean =>
+      activeAtMs <= slotMs && slotMs - intervalMs < firesAtMs;
+    const keys: string[] = [];
+    for (const [key, { state, activeAtMs, heldSinceMs }] of this.#active)
+      if (state === 'pending' && wasPending(activeAtMs, heldSinceMs)) keys.push(key);
+    for (const [key, activeAtMs] of this.inheritedActiveAtMs ?? [])
+      if ((this.#active.get(key)?.state ?? 'inactive') === 'inactive' && wasPending(activeAtMs))
+        keys.push(key);
+    return keys;
+  }
+
+  /** Starts `for` again at `activeAtMs`, for an alert from `pendingAt`. */
+  restartFor(key: string, activeAtMs: number): void {
+    const alert = this.#active.get(key);
+    if (alert?.state === 'pending') Object.assign(alert, { activeAtMs, heldSinceMs: undefined });
+    else this.inheritedActiveAtMs?.set(key, activeAtMs);
   }
 
   /** The worst state of its alerts; unknown before the first evaluation. */
@@ -232,6 +258,7 @@ export class AlertingRule {
   ): Promise<VectorSample[]> {
     await forEachPaced(found, context, ([key, alert]) => this.#merge(key, alert));
     this.inheritedActiveAtMs = undefined;
+    this.lastSlotMs = slotOf(context);
     this.isNew = false;
     this.#lastFound = found.size;
     const samples: VectorSample[] = [];

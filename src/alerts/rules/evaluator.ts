@@ -16,6 +16,7 @@ import { limitedIntervalOf } from './hold.ts';
 import { hasHalved, type LargeRules, smallAlertsMax } from './large_rules.ts';
 import { MissedSteps } from './missed_steps.ts';
 import { withMissingInputs } from './missing_inputs.ts';
+import { PendingSteps } from './pending_steps.ts';
 import { metricsWritten, QueryBatches } from './query_batches.ts';
 import { RecordingRule } from './recording_rule.ts';
 import { ResultWriter } from './result_writer.ts';
@@ -40,6 +41,7 @@ export class Evaluator {
   readonly #parts: Parts;
   readonly #writer: ResultWriter;
   readonly #missedSteps: MissedSteps | undefined;
+  readonly #pendingSteps: PendingSteps;
   readonly #batches: QueryBatches | undefined;
 
   constructor(group: GroupSetup, deps: Deps, parts: Parts) {
@@ -48,6 +50,7 @@ export class Evaluator {
     this.#parts = parts;
     this.#writer = new ResultWriter(deps.append, deps.clock);
     this.#missedSteps = this.#trackMissedSteps();
+    this.#pendingSteps = new PendingSteps(group, deps, (slotMs, signal) => this.#context(slotMs, signal));
     const { queryBatch } = deps;
     this.#batches = queryBatch && new QueryBatches(group.config, group.rules, { ...deps, queryBatch });
   }
@@ -99,6 +102,7 @@ export class Evaluator {
   forgetSteps(): void {
     this.#missedSteps?.forget();
     this.#parts.gaps.forget();
+    for (const rule of this.#group.rules) if (rule instanceof AlertingRule) rule.lastSlotMs = undefined;
   }
 
   async #evaluateRule(index: number, rule: Rule, step: Step): Promise<void> {
@@ -206,6 +210,7 @@ export class Evaluator {
     metrics.evaluations.inc({ rule_group: this.#group.key });
     try {
       const response = await pending;
+      if (rule instanceof AlertingRule) await this.#pendingSteps.check(rule, response, step);
       const { length } = response.vector;
       const isLarge = step.stored !== undefined && length > smallAlertsMax;
       if (isLarge) await this.#claim('results', length, step);

@@ -75,6 +75,11 @@ export class Hold {
    */
   #isUnlimited = false;
 
+  /** The time of the first held evaluation, until `release`. */
+  get keptSinceMs(): number | undefined {
+    return this.#keptSinceMs;
+  }
+
   /** While the rule keeps its state because of an incomplete result: when its five minutes end. */
   get endMs(): number | undefined {
     if (this.#keptSinceMs === undefined || this.incompleteSinceMs === undefined) return undefined;

@@ -63,7 +63,8 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
   rule.replaceAlerts(kept);
   rule.restored ||= firesWithoutRestore(rule, [...recorded.keys()], options.gracePeriodMs);
   const ageMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
-  return recorded.size === 0 || incomplete ? undefined : slotMs - ageMs;
+  rule.lastSlotMs = recorded.size === 0 ? undefined : slotMs - ageMs;
+  return incomplete ? undefined : rule.lastSlotMs;
 }
 
 /**
