@@ -52,8 +52,8 @@ export function createStaleness(parts: StalenessParts): Staleness {
 
 function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
   const owns = (shard: number): boolean => view.owns(shard) && hosted.isMine(shard) && !view.isSplitting;
-  const write = async (shard: number, ids: readonly string[], help: string): Promise<void> => {
-    const metadata = ids.map((id) => ({ metric: writerPrefix + id, type: '', unit: '', help }));
+  const write = async (shard: number, entries: readonly (readonly [string, string])[]): Promise<void> => {
+    const metadata = entries.map(([id, help]) => ({ metric: writerPrefix + id, type: '', unit: '', help }));
     await router.write(shard, { ...new WriteBatchBuilder().finish(), metadata }, { kind: 'notes' });
   };
   return {
@@ -71,8 +71,12 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
       const notes = store === undefined ? [] : writerNotes(store);
       return notes.map(({ metric, help }) => [metric.slice(writerPrefix.length), help]);
     },
-    set: (shard, id, help) => write(shard, [id], help),
-    remove: (shard, ids) => write(shard, ids, ''),
+    set: write,
+    remove: (shard, ids) =>
+      write(
+        shard,
+        ids.map((id) => [id, '']),
+      ),
   };
 }
 

@@ -31,6 +31,7 @@ class World {
   owner: Staleness | undefined;
   isAvailable = true;
   reads = 0;
+  listWrites = 0;
   markedUnder: number | undefined;
   /** Samples of this metric after the start are on a node that cannot be reached. */
   hidden: string | undefined;
@@ -46,7 +47,10 @@ class World {
         shards: () => (owns() ? [0] : []),
         get: (_, id) => this.list.get(id),
         entries: () => [...this.list],
-        set: async (_, id, text) => void this.list.set(id, text),
+        set: async (_, entries) => {
+          this.listWrites++;
+          for (const [id, text] of entries) this.list.set(id, text);
+        },
         remove: async (_, ids) => {
           for (const id of ids) this.list.delete(id);
         },
@@ -283,8 +287,9 @@ test("a change of owner does not delay a removed target's markers", async () => 
       if (isFirstScrape) lease.close();
       await world.scrape(lease, ['a'], 4_000);
       lease.close();
+      await world.scheduler.runFor(100);
       crashing.stop();
-      await world.scheduler.runFor(takeoverMs - 4_000);
+      await world.scheduler.runFor(takeoverMs - 4_100);
       world.takeOver();
       if (takeoverMs < dueMs) await world.scheduler.runFor(dueMs - takeoverMs - 1);
       assert.deepEqual(world.markers, []);
@@ -292,6 +297,19 @@ test("a change of owner does not delay a removed target's markers", async () => 
       assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
     }
   }
+});
+
+test('targets that are removed together are listed as removed in one write', async () => {
+  const world = new World();
+  world.takeOver();
+  const leases = ['x', 'y', 'z'].map((id) => world.open({ ...target, id }));
+  for (const lease of leases) await world.scrape(lease, ['a'], 1);
+  world.listWrites = 0;
+  for (const lease of leases) lease.close();
+  world.open({ ...target, id: 'z' });
+  await world.scheduler.runFor(100);
+  const removed = [...world.list].filter(([, text]) => 'removedMs' in JSON.parse(text)).map(([id]) => id);
+  assert.deepEqual([world.listWrites, removed], [1, ['x', 'y']]);
 });
 
 test('after an outage, a target that was not removed has an interval to be discovered', async () => {
@@ -315,8 +333,9 @@ test("a new owner waits for a removed target's slow last scrape", async () => {
   await world.scheduler.runFor(2 * intervalMs);
   const lastMs = world.nowMs;
   lease.close();
+  await world.scheduler.runFor(100);
   world.takeOver();
-  await world.scheduler.runFor(intervalMs - 1);
+  await world.scheduler.runFor(intervalMs - 101);
   for (const name of [heartbeat, 'a']) world.write({ ...own, __name__: name }, 1, lastMs);
   await world.scheduler.runFor(2 * intervalMs);
   assert.deepEqual(world.markers, ['a@34000', `${heartbeat}@34000`]);
@@ -326,6 +345,7 @@ test('a new owner does not mark a removed target that is scraped again elsewhere
   for (const isHidden of [false, true]) {
     const { world, lease } = await scrapedOnce(['a']);
     lease.close();
+    await world.scheduler.runFor(100);
     world.owner?.stop();
     for (let i = 0; i < 3; i++) await world.scrape(undefined, ['a']);
     if (isHidden) world.hidden = heartbeat;

@@ -32,7 +32,7 @@ export interface WriterLists {
   get(shard: number, id: string): string | undefined;
   entries(shard: number): Iterable<readonly [id: string, text: string]>;
   remove(shard: number, ids: readonly string[]): Promise<void>;
-  set(shard: number, id: string, text: string): Promise<void>;
+  set(shard: number, entries: readonly (readonly [id: string, text: string])[]): Promise<void>;
 }
 
 export interface WriterSpec extends Pick<Successor, 'exposes' | 'isUp'> {
@@ -86,6 +86,8 @@ const notStarted = Number.POSITIVE_INFINITY;
 const sharedGraceIntervals = 1.5;
 /** Prometheus writes a removed target's markers so long after its last scrape. Its alerts must end at the same evaluation. */
 const removedTargetIntervals = 2.1;
+/** Ended writers are collected for this long and listed in one write, since discovery may remove thousands of targets at once. */
+const listPauseMs = 100;
 /** Nodes load a changed rule file at different times. */
 const renameWaitMs = 90_000;
 
@@ -103,6 +105,8 @@ export class Staleness {
   readonly #jobs: MarkerJobs;
   readonly #running = new Map<string, Running>();
   readonly #ending = new Map<string, AbortController>();
+  /** By shard: the ended writers that wait for `listPauseMs`. */
+  readonly #unlisted = new Map<number, Writer[]>();
   readonly #stop = new AbortController();
   #rules: ConfiguredRules | undefined;
   /** On the monotonic clock. */
@@ -243,7 +247,24 @@ export class Staleness {
 
   /** For the shard's next owner. A failure is not retried, since this owner is about to write the markers itself. */
   #listEnded(writer: Writer, shard: number): void {
-    this.#lists.set(shard, writer.id, JSON.stringify(writer)).catch(() => undefined);
+    const isFirst = !this.#unlisted.has(shard);
+    const writers = this.#unlisted.getOrInsertComputed(shard, () => []);
+    writers.push(writer);
+    if (!isFirst) return;
+    const write = (): Promise<void> | undefined => {
+      this.#unlisted.delete(shard);
+      // The others are running again, or have their markers.
+      const ended = writers.filter(({ id }) => this.#ending.has(id));
+      return ended.length === 0
+        ? undefined
+        : this.#lists.set(
+            shard,
+            ended.map((one) => [one.id, JSON.stringify(one)]),
+          );
+    };
+    delay(this.#deps.clock, listPauseMs)
+      .then(write)
+      .catch(() => undefined);
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
@@ -283,7 +304,7 @@ export class Staleness {
     const [listed, text] = [this.#lists.get(shard, id), JSON.stringify(writer)];
     if (isLocal === true || listed === text) return;
     if (listed !== undefined && running.searchesLeft > 0) running.former ??= decodeWriter(listed);
-    this.#lists.set(shard, id, text).catch((error: unknown) => {
+    this.#lists.set(shard, [[id, text]]).catch((error: unknown) => {
       running.isListed = false;
       this.#deps.log.debug({ shard, err: errorText(error) }, 'Failed to list a writer; retrying');
     });
