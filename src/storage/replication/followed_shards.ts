@@ -124,7 +124,7 @@ export class FollowedShards {
       return purpose === 'follow' &&
         probe.stamps.size > 0 &&
         !this.#isInSync(shard) &&
-        (await this.#deps.guard?.admits('starting')) === false
+        (await this.#deps.guard?.admits(shard, 'starting')) === false
         ? undefined
         : { ...emptyReplica, verification };
     await hosted.host(shard);
@@ -169,7 +169,7 @@ export class FollowedShards {
       if (bytes > 0 && frames.some(({ kind }) => kind === 'headPart'))
         reserved = await this.#deps.guard?.reserve(bytes);
       const stage = isHandoff || this.#arriving.has(shard) ? 'continuing' : 'catchingUp';
-      if (bytes > 0 && (await this.#deps.guard?.admits(stage, bytes)) === false) return 'failed';
+      if (bytes > 0 && (await this.#deps.guard?.admits(shard, stage, bytes)) === false) return 'failed';
       await this.#hosted.host(shard);
       const actor = this.#deps.replication.actors.get(shard);
       if (actor === undefined || !this.#view.isAt(splits)) return 'failed';

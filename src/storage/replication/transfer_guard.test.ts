@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Registry } from '../../lib/base/index.ts';
+import { Problems, Registry } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import { TransferGuard } from './transfer_guard.ts';
 
@@ -10,6 +10,7 @@ const mebibyte = 2 ** 20;
 async function afterMessages(usedMebibytes: number): Promise<{ usedMebibytes: number; atOnce: number }> {
   const memory = { limitBytes: 512 * mebibyte, usedBytes: usedMebibytes * mebibyte };
   const guard = new TransferGuard({
+    view: undefined as never,
     hosted: { damage: { stores: [] } } as never,
     memory,
     layout: { workers: 1 },
@@ -19,7 +20,7 @@ async function afterMessages(usedMebibytes: number): Promise<{ usedMebibytes: nu
   let [storing, atOnce] = [0, 0];
   const receive = async (): Promise<void> => {
     const reserved = await guard.reserve(mebibyte);
-    if (await guard.admits('continuing', mebibyte)) {
+    if (await guard.admits(0, 'continuing', mebibyte)) {
       atOnce = Math.max(atOnce, ++storing);
       await new Promise(setImmediate);
       memory.usedBytes += 30 * mebibyte;
@@ -35,4 +36,26 @@ test('parts of many heads are stored at once only if all of them fit', async () 
   assert.deepEqual(await afterMessages(150), { usedMebibytes: 390, atOnce: 8 });
   // Transfers pause at 450 MiB.
   assert.deepEqual(await afterMessages(400), { usedMebibytes: 460, atOnce: 1 });
+});
+
+test('the status shows a paused transfer until the leader gives its replica to another node', async () => {
+  const shards = [{ replicas: ['a', 'b'] }, { replicas: ['a', 'b'] }];
+  const [clock, registry] = [new VirtualClock(), new Registry()];
+  const guard = new TransferGuard({
+    view: { self: 'b', table: { shards } } as never,
+    hosted: { damage: { stores: [] } } as never,
+    memory: { limitBytes: 512 * mebibyte, usedBytes: 450 * mebibyte },
+    layout: { workers: 1 },
+    clock,
+    registry,
+  });
+  const codes = () =>
+    Problems.of(registry)
+      .list()
+      .map(({ code }) => code);
+  for (const shard of [0, 1]) assert.equal(await guard.admits(shard, 'starting'), false);
+  shards[1] = { replicas: ['a', 'c'] };
+  assert.deepEqual(codes(), ['replicas_refused']);
+  shards[0] = { replicas: ['a', 'c'] };
+  assert.deepEqual(codes(), []);
 });

@@ -13,7 +13,7 @@ import {
   type Ticket,
   unlimitedMemory,
 } from '../../lib/base/index.ts';
-import { diskReserveBytes, type HostedShards } from '../shards/index.ts';
+import { type ClusterView, diskReserveBytes, type HostedShards } from '../shards/index.ts';
 
 /** The class in which a transfer takes memory, and the multiple of the disk's reserve that it leaves free. */
 const limits = {
@@ -24,7 +24,10 @@ const limits = {
   /** A returning replica has the highest limits, because it gets only what it would have stored anyway. */
   catchingUp: { work: 'essential', reserves: 1.05 },
 } as const;
-/** The status shows a refusal for this long. Senders retry sooner, so the problem stays for as long as a transfer is paused. */
+/**
+ * The status shows a refusal for this long. Senders retry sooner, so the problem stays for as long as a transfer is paused.
+ * It ends at once if the leader gives the replica to another node.
+ */
 const shownMs = 30_000;
 
 /** A part of a head is compressed, and its series share their labels. Stored, it takes up to this many times its size. */
@@ -33,6 +36,7 @@ const headExpansion = 32;
 const waitMaxMs = 3_000;
 
 interface Deps {
+  readonly view: Pick<ClusterView, 'self' | 'table'>;
   readonly hosted: Pick<HostedShards, 'damage'>;
   readonly memory: MemoryUse | undefined;
   readonly layout: { readonly workers: number };
@@ -41,10 +45,16 @@ interface Deps {
   readonly registry: Registry;
 }
 
+interface Refusal {
+  readonly lacking: string;
+  readonly atMs: number;
+}
+
 export class TransferGuard {
   readonly #deps: Deps;
   readonly #arrivals: Entrance;
-  #refusal: { readonly lacking: string; readonly atMs: number } | undefined;
+  /** By shard, since the last message that was admitted. */
+  readonly #refusals = new Map<number, Refusal>();
 
   constructor(deps: Deps) {
     this.#deps = deps;
@@ -66,29 +76,34 @@ export class TransferGuard {
     return this.#arrivals.enter({ source: '', cost: headBytes * headExpansion }, waitMaxMs);
   }
 
-  async admits(stage: keyof typeof limits, bytes = 0): Promise<boolean> {
+  async admits(shard: number, stage: keyof typeof limits, bytes = 0): Promise<boolean> {
     const { hosted, memory, minFreeBytes = 0 } = this.#deps;
     if (memory !== undefined && reclaimRoomFor(limits[stage].work, memory) < bytes)
-      return this.#refuse('memory');
+      return this.#refuse(shard, 'memory');
     const space = await hosted.damage.stores[0]?.integrity.files.space();
     if (
       space &&
       space.freeBytes - bytes < limits[stage].reserves * diskReserveBytes(minFreeBytes, space.totalBytes)
     )
-      return this.#refuse('disk space');
-    this.#refusal = undefined;
+      return this.#refuse(shard, 'disk space');
+    this.#refusals.clear();
     return true;
   }
 
-  #refuse(lacking: string): false {
-    this.#refusal = { lacking, atMs: this.#deps.clock.monotonicMs() };
+  #refuse(shard: number, lacking: string): false {
+    this.#refusals.set(shard, { lacking, atMs: this.#deps.clock.monotonicMs() });
     return false;
   }
 
   #problems(): Problem[] {
-    if (this.#refusal === undefined || this.#deps.clock.monotonicMs() - this.#refusal.atMs > shownMs)
-      return [];
-    const message = `The node has too little ${this.#refusal.lacking} for the shards that are being transferred to it, so the transfers are paused`;
+    const { clock, view } = this.#deps;
+    const isPaused = ([shard, { atMs }]: [number, Refusal]): boolean => {
+      const { owner, replicas = [] } = view.table.shards[shard] ?? {};
+      return clock.monotonicMs() - atMs <= shownMs && [owner, ...replicas].includes(view.self);
+    };
+    const refusal = this.#refusals.entries().find(isPaused)?.[1];
+    if (refusal === undefined) return [];
+    const message = `The node has too little ${refusal.lacking} for the shards that are being transferred to it, so the transfers are paused`;
     return [{ code: 'replicas_refused', severity: 'error', message }];
   }
 }
