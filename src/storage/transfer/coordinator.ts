@@ -62,13 +62,14 @@ async function coordinate(bytes: Uint8Array, table: ShardTable, deps: Coordinato
   if (request.type !== 'write') return call(living.find((node) => node === request.replica) ?? owner);
 
   const response = await call(owner);
-  const { added } = countsOf(response);
-  if (isRefusal(response) || request.mode === 'always' || (added > 0 && request.mode !== 'check'))
+  const counts = countsOf(response);
+  const { added } = counts;
+  if (isRefusal(counts) || request.mode === 'always' || (added > 0 && request.mode !== 'check'))
     return response;
   // The owner may have the samples from an attempt that did not reach every replica.
   const checks = await Promise.all(others.map((node) => call(node, { ...request, mode: 'check' })));
   // A replica that refuses the block has compared nothing. It may know newer placement rules than the owner.
-  const refusal = checks.find(isRefusal);
+  const refusal = checks.find((check) => isRefusal(countsOf(check)));
   if (refusal !== undefined) return refusal;
   const lacking = checks.find((check) => countsOf(check).added > added);
   if (lacking === undefined) return response;
@@ -100,10 +101,8 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
 const countsOf = (response: Uint8Array): Responses['write'] =>
   decodeMessage<Responses['write']>(response).header;
 
-function isRefusal(response: Uint8Array): boolean {
-  const { isMisplaced, isTooLong } = countsOf(response);
-  return isMisplaced === true || isTooLong === true;
-}
+const isRefusal = ({ isMisplaced, isTooLong }: Responses['write']): boolean =>
+  isMisplaced === true || isTooLong === true;
 
 /** A size limit can make one replica expire samples that another still has. */
 async function longestHistory(
