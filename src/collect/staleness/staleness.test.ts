@@ -48,6 +48,7 @@ class World {
         get: (_, id) => this.list.get(id),
         entries: () => [...this.list],
         set: async (_, entries) => {
+          if (!owns()) throw new Error('not the owner');
           this.listWrites++;
           for (const [id, text] of entries) this.list.set(id, text);
         },
@@ -271,7 +272,7 @@ test('the next owner ends a target that was removed during its first scrape', as
   world.takeOver();
   const lease = world.open(target);
   lease.close();
-  await world.scrape(lease, ['a'], 1_000);
+  await world.scrape(lease, ['a'], 1);
   world.takeOver();
   await world.scheduler.runFor(3 * intervalMs);
   assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);

@@ -235,7 +235,7 @@ export class Staleness {
     if (writer.kind === 'target' && !isLocal && listed === undefined && running.firstMs === undefined) return;
     const scrapedMs = writer.kind === 'target' && !writer.isShared ? instance.lastMs : undefined;
     const removed = this.#asRemoved(writer);
-    if (!isLocal && removed !== writer) this.#listEnded(removed, shard);
+    if (!isLocal && removed !== writer) this.#listEndedSoon(removed, shard);
     this.#end(removed, shard, { isLocal, hasVanished: listed !== undefined, scrapedMs });
   }
 
@@ -246,25 +246,23 @@ export class Staleness {
   }
 
   /** For the shard's next owner. A failure is not retried, since this owner is about to write the markers itself. */
-  #listEnded(writer: Writer, shard: number): void {
+  #listEnded(writers: readonly Writer[], shard: number): void {
+    const entries = writers.map((writer) => [writer.id, JSON.stringify(writer)] as const);
+    if (entries.length > 0) this.#lists.set(shard, entries).catch(() => undefined);
+  }
+
+  /** Only for a writer that is listed already, because a stop or a move during the pause loses the write. */
+  #listEndedSoon(writer: Writer, shard: number): void {
     const isFirst = !this.#unlisted.has(shard);
     const writers = this.#unlisted.getOrInsertComputed(shard, () => []);
     writers.push(writer);
     if (!isFirst) return;
-    const write = (): Promise<void> | undefined => {
+    this.#deps.clock.after(listPauseMs, () => {
       this.#unlisted.delete(shard);
       // The others are running again, or have their markers.
       const ended = writers.filter(({ id }) => this.#ending.has(id));
-      return ended.length === 0
-        ? undefined
-        : this.#lists.set(
-            shard,
-            ended.map((one) => [one.id, JSON.stringify(one)]),
-          );
-    };
-    delay(this.#deps.clock, listPauseMs)
-      .then(write)
-      .catch(() => undefined);
+      this.#listEnded(ended, shard);
+    });
   }
 
   #wrote(running: Running, instance: Instance, timestampMs: number): Promise<unknown> | undefined {
@@ -318,7 +316,7 @@ export class Staleness {
     else if (this.#lists.owns(shard)) {
       // This may have been its first run here. The shard's next owner ends only the writers that are listed.
       if (isLocal !== true && this.#lists.get(shard, id) === undefined)
-        this.#listEnded(this.#asRemoved(writer), shard);
+        this.#listEnded([this.#asRemoved(writer)], shard);
       this.#end(writer, shard, {});
     } else if (writer.kind === 'target') this.#searchBehindSuccessor(writer).catch(() => undefined);
   }
