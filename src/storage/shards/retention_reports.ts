@@ -9,6 +9,8 @@ export interface RetentionReport {
   readonly confirmedMs: number;
   readonly expiredBeforeMs: number;
   readonly retainedFromMs: number;
+  /** Absent in the reports of 0.9.0. */
+  readonly limits?: string;
   /** With retention entries in the policy: the node's own retention time, which applies to all other series. */
   readonly hiddenAgeMs?: number;
   readonly oldestMs: readonly (readonly [shard: number, timeMs: number])[];
@@ -18,13 +20,14 @@ const finite = (timeMs: number): number =>
   Math.max(Number.MIN_SAFE_INTEGER, Math.min(Number.MAX_SAFE_INTEGER, timeMs));
 
 export async function retentionReport(directory: StoreDirectory): Promise<RetentionReport> {
-  const { bytes, confirmedMs, expiredBeforeMs, retainedFromMs, hiddenAgeMs, oldestMs } =
+  const { bytes, confirmedMs, expiredBeforeMs, retainedFromMs, limits, hiddenAgeMs, oldestMs } =
     await directory.retentionStatus();
   return {
     bytes,
     confirmedMs: finite(confirmedMs),
     expiredBeforeMs: finite(expiredBeforeMs),
     retainedFromMs: finite(retainedFromMs),
+    limits,
     ...(hiddenAgeMs !== undefined && { hiddenAgeMs: finite(hiddenAgeMs) }),
     oldestMs: Array.from(oldestMs, ([shard, timeMs]) => [shard, finite(timeMs)]),
   };
@@ -56,12 +59,15 @@ export function unevenRetention(
   const ranges = new Map<string, UnevenRetention>();
   for (const gap of gaps.filter(({ fromMs, toMs }) => fromMs < toMs)) {
     const known = ranges.get(gap.nodeId) ?? gap;
-    const marks = [known, gap].flatMap(({ refillMark }) => refillMark ?? []);
+    const [refillMark] = [known, gap]
+      .flatMap((one) => one.refillMark ?? [])
+      .sort()
+      .reverse();
     ranges.set(gap.nodeId, {
       nodeId: gap.nodeId,
       fromMs: Math.min(gap.fromMs, known.fromMs),
       toMs: Math.max(gap.toMs, known.toMs),
-      ...(marks.length > 0 && { refillMark: Math.max(...marks) }),
+      ...(refillMark !== undefined && { refillMark }),
     });
   }
   return [...ranges.values()];
@@ -69,9 +75,11 @@ export function unevenRetention(
 
 function droppedBlocks(replicas: readonly Replica[]): UnevenRetention[] {
   const fromMs = Math.min(...replicas.map(({ oldestMs }) => oldestMs));
-  return replicas.map(({ nodeId, oldestMs, expiredBeforeMs, retainedFromMs }) => {
+  return replicas.map(({ nodeId, oldestMs, expiredBeforeMs, retainedFromMs, limits = '' }) => {
     const toMs = Math.min(oldestMs, Math.max(expiredBeforeMs, retainedFromMs));
-    return { nodeId, fromMs, toMs, ...(toMs > retainedFromMs && { refillMark: expiredBeforeMs }) };
+    // A limit can be raised twice before the node expires anything more, and the first refill stops at the first limit.
+    const refillMark = `${expiredBeforeMs}/${limits}`;
+    return { nodeId, fromMs, toMs, ...(toMs > retainedFromMs && { refillMark }) };
   });
 }
 

@@ -70,6 +70,12 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
     });
   }
 
+  // The limit is raised twice, and the node expires nothing in between.
+  await outlier.start('--storage.tsdb.retention.time=20d');
+  await until('the node has the samples of its new limit back', async () => {
+    const { warnings } = await query(good.url, 'count_over_time(daily[17d])');
+    return warnings === undefined || undefined;
+  });
   await outlier.start(retention);
   for (const { url } of nodes) {
     await until('the corrected node has its samples back', async () => {

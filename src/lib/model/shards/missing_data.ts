@@ -6,7 +6,7 @@ export interface UnevenRetention {
   readonly fromMs: number;
   readonly toMs: number;
   /** Set if the node's limits were raised, so that it would now keep some of them. Unique for each raise. */
-  readonly refillMark?: number;
+  readonly refillMark?: string;
 }
 
 /** Why a node's part of a result is incomplete. */

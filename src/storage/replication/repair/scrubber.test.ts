@@ -15,7 +15,7 @@ test('a refill also covers the shards that a worker gets afterwards', async () =
     hosted: {
       hosted: [0, 1],
       damage: { stores: [store] },
-      unevenRetention: [{ nodeId: 'a', refillMark: 1 }],
+      unevenRetention: [{ nodeId: 'a', refillMark: '1' }],
     },
     antiEntropy: {
       reconciliation: (shard: number) => {

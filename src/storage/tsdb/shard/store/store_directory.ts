@@ -78,6 +78,8 @@ export interface RetentionStatus {
   readonly expiredBeforeMs: number;
   /** The present limits keep no older sample. */
   readonly retainedFromMs: number;
+  /** The retention time and size, as a text that changes with them. */
+  readonly limits: string;
   /** See `History.hiddenAgeMs`. */
   readonly hiddenAgeMs: number | undefined;
   /** The oldest timestamp of each open shard; Infinity for an empty one. */
@@ -356,6 +358,7 @@ class EngineStoreDirectory implements StoreDirectory {
       confirmedMs: this.#time?.confirmedMs ?? this.#clock.nowMs(),
       expiredBeforeMs: this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY,
       retainedFromMs: this.#time?.retainedFromMs(this.#retentionBytes) ?? Number.NEGATIVE_INFINITY,
+      limits: `${this.#rules.retentionMs}/${this.#retentionBytes}`,
       hiddenAgeMs: this.#rules.hiddenAgeMs,
       oldestMs: new Map(stats.map(({ shard, minTimeMs }) => [shard, minTimeMs])),
     };
