@@ -118,6 +118,8 @@ test('Prometheus dies for good during the import', { skip }, async (context) => 
 
   await change.replace(0);
   await change.checkStatus();
+  // The workers learn a moment after the status that the gap has ended.
+  await node.waitFor('stops warning', async () => !(await query(node.url, 'jobs_total[1h]')).warnings);
   await change.checkPushes();
   const { data, warnings } = await query(node.url, 'count_over_time(backup_done[4h])');
   assert.deepEqual([data.result[0]?.value[1], warnings], ['360', undefined]);
