@@ -9,7 +9,7 @@ spec:
   containers:
     - name: prometheus
       # Your registry.
-      image: torchring:0.10.0
+      image: torchring:0.11.0
       env:
         - { name: TORCHRING_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
         - {

@@ -12,7 +12,7 @@ prometheus:
     containers:
       - name: prometheus
         # Your registry. Leave `prometheusSpec.image` as it is: the operator generates the configuration for that version.
-        image: torchring:0.10.0
+        image: torchring:0.11.0
         env:
           - { name: TORCHRING_KUBERNETES_POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
           - {

@@ -74,7 +74,7 @@ test('one member holds the version, also while it is down, until it returns with
   const versions = new AnnouncedVersions();
   const members = [member('a'), member('b')];
   const common = (...holds: boolean[]): number => {
-    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 9, holdsVersion }));
+    const alive = holds.map((holdsVersion, i) => ({ id: 'ab'.charAt(i), protocolMax: 10, holdsVersion }));
     versions.observe(alive, members);
     return versions.common(members, ['a']);
   };

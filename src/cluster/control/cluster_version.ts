@@ -6,7 +6,7 @@
 import type { ControlMember } from './members.ts';
 
 /** The protocol number of each release whose formats a running member may lack. A released number never changes. */
-export const clusterVersions = { '0.10': 9 } as const;
+export const clusterVersions = { '0.10': 9, '0.11': 10 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
@@ -20,7 +20,7 @@ export const version08 = 7;
  * entries are replayed by the rules of their time.
  */
 export const version09 = 8;
-export const newestVersion: number = clusterVersions['0.10'];
+export const newestVersion: number = clusterVersions['0.11'];
 
 /** False for an unknown member. */
 export function memberHasVersion(

@@ -37,12 +37,12 @@ export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
 }
 
 function pendingUpgrade(members: Members): Problem[] {
-  if (members.hasVersion('0.10')) return [];
+  if (members.hasVersion('0.11')) return [];
   const behind = members
     .committed()
     .filter(({ status }) => status !== 'forgotten')
     .map(({ id }) => id)
-    .filter((id) => !memberHasVersion(members.get(id)?.meta, '0.10'));
+    .filter((id) => !memberHasVersion(members.get(id)?.meta, '0.11'));
   if (behind.length === 0) return [];
   const message = `New cluster features stay off until these members run this version or are forgotten: ${behind.join(', ')}`;
   return [{ code: 'upgrade_pending', severity: 'warning', message }];
@@ -57,8 +57,8 @@ function heldVersion(members: Members): Problem[] {
     .map(({ meta }) => meta.id)
     .sort()
     .join(', ')}`;
-  const message = members.hasVersion('0.10')
-    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.9.0`
-    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.9.0`;
+  const message = members.hasVersion('0.11')
+    ? `${flag} has no effect: the upgrade is complete, and nodes cannot go back to 0.10.0`
+    : `${flag} keeps new cluster features and storage formats off, so nodes can go back to 0.10.0`;
   return [{ code: 'version_held', severity: 'warning', message }];
 }

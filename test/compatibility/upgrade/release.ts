@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const release = { version: '0.9.0', commit: 'b5125216548b14c38299e13d0d3174194db6d08d' } as const;
+export const release = { version: '0.10.0', commit: 'fd23f3e44f0ca7f1fb25a79c510194a0d7cb83d0' } as const;
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
