@@ -45,6 +45,7 @@ import { Labels } from '../../lib/model/index.ts';
 import type { ActorRef, ActorSystem } from '../../lib/runtime/index.ts';
 import type { Queries } from '../../query/serving/index.ts';
 import { activityCall } from '../query/calls.ts';
+import { resolveDeletedRules } from './deleted_rules.ts';
 import { groupOptions } from './group_options.ts';
 import {
   assignRulesCall,
@@ -88,6 +89,8 @@ interface Slot {
   leases?: readonly WriterLease[];
   /** The RuleGroup that the actor created most recently. */
   current?: RuleGroup;
+  /** Call when `current` has stopped, or is about to be replaced. */
+  onEnded?: () => void;
 }
 
 interface Running {
@@ -194,11 +197,14 @@ export class RuleGroups {
 
   #start(group: PlacedGroup, shard: number): void {
     if (this.#shared === undefined) return;
-    const slot = { ...this.#shared, group, shard };
+    const slot: Slot = { ...this.#shared, group, shard };
     const props = ruleGroupProps(() => ({ ...this.#actorDeps(slot), ticks: this.#ticks }));
     // A predecessor of the same name may still be stopping.
     const actor = this.#deps.system.spawn(props, `rule-group-${++this.#started}-${group.config.name}`);
-    actor.onStopped(() => replaceLeases(slot, []));
+    actor.onStopped(() => {
+      replaceLeases(slot, []);
+      slot.onEnded?.();
+    });
     // A dead Prometheus' alerts may expire in Alertmanager before the group's first evaluation.
     if (isRenewing(slot.options.takenOver, this.#deps.clock.nowMs())) actor.tell({ type: 'resend' });
     this.#running.set(nameOf(group), { slot, actor });
@@ -239,12 +245,16 @@ export class RuleGroups {
       );
       replaceLeases(slot, leases);
       const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);
-      slot.current = new RuleGroup(group.config, options, {
+      slot.onEnded?.();
+      const made = new RuleGroup(group.config, options, {
         ...sources.within(group.config.confinement),
         ...deps,
         onStored,
       });
-      return slot.current;
+      const ending = { ...deps, outgoing: options.outgoing, configured: () => this.configured.groups };
+      slot.onEnded = () => void resolveDeletedRules(made, ending);
+      slot.current = made;
+      return made;
     };
     return { makeGroup };
   }

@@ -49,7 +49,7 @@ export { holdMaxMs } from './hold.ts';
 export { smallAlertsMax } from './large_rules.ts';
 export { createRuleMetrics, forgetGroup, type RuleMetrics } from './metrics.ts';
 export { mayMatch, type SkippedTargets } from './missing_inputs.ts';
-export { type OutgoingOptions, outgoingLabels } from './outgoing.ts';
+export { type OutgoingOptions, outgoingLabels, posterOf } from './outgoing.ts';
 export { ruleProblems } from './problems.ts';
 export { RecordingRule, recordedLabels } from './recording_rule.ts';
 export { defaultRestoreOptions, type RestoreOptions } from './restore.ts';
