@@ -3,6 +3,7 @@ import type { Problems } from '../lib/base/index.ts';
 import { Administration } from './consensus/administration.ts';
 import { Consensus } from './consensus/consensus.ts';
 import { Expiry } from './consensus/expiry.ts';
+import { Minority } from './consensus/minority.ts';
 import { PlacementReporter } from './consensus/placement_reporter.ts';
 import { Proposer } from './consensus/proposer.ts';
 import { QuorumRecovery } from './consensus/quorum_recovery.ts';
@@ -42,6 +43,7 @@ export class ClusterNode implements AllParts {
   readonly members: Members;
   readonly shards: Shards;
   readonly raft: Consensus;
+  readonly minority: Minority;
   readonly admin: Administration;
   readonly events: Subscribers;
   readonly peers: Peers;
@@ -99,6 +101,13 @@ export class ClusterNode implements AllParts {
     });
     this.recovery = new QuorumRecovery({ ...deps, nodeId, group, disk, membership });
     this.health = this.#newHealth();
+    this.minority = new Minority({
+      ...calls,
+      selfId: nodeId,
+      clock,
+      voters: () => node.group?.voters ?? [],
+      awaitsQuorum: () => this.health.awaitsQuorum,
+    });
 
     // These two use the parts above.
     this.shards = new Shards(options, this, { clock, log, node, disk, storage, pool });
@@ -143,6 +152,7 @@ export class ClusterNode implements AllParts {
     if (this.#stopped) return;
     this.#stopped = true;
     this.raft.stop();
+    this.minority.stop();
     this.#expiry.stop();
     this.shards.stop();
     this.diskState.stop();
@@ -220,6 +230,7 @@ export class ClusterNode implements AllParts {
       onFrozen: (frozen) => {
         if (frozen) this.#deps.log.warn('No quorum: shard placement is frozen');
         else this.#deps.log.info('Quorum restored');
+        this.minority.update(frozen);
         this.events.notify((hooks) => hooks.onFrozen?.(frozen));
         this.shards.provisional.plan();
         if (!frozen) this.#stateChanged();

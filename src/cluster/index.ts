@@ -1,6 +1,7 @@
 export { ClockMonitor, type ClockReading } from './clocks/clock_monitor.ts';
 export type { ClusterNode } from './cluster_node.ts';
 export type { Consensus } from './consensus/consensus.ts';
+export type { QuorumVerdict } from './consensus/minority.ts';
 export type { RecoveryRequest } from './consensus/quorum_recovery.ts';
 export { VoteProposer } from './consensus/vote_proposer.ts';
 export { consumerOfEntry, spaceLimits } from './control/bounded_space.ts';

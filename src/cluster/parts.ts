@@ -2,6 +2,7 @@
 import type { Problems } from '../lib/base/index.ts';
 import type { Administration } from './consensus/administration.ts';
 import type { Consensus } from './consensus/consensus.ts';
+import type { Minority } from './consensus/minority.ts';
 import type { PlacementReporter } from './consensus/placement_reporter.ts';
 import type { QuorumRecovery } from './consensus/quorum_recovery.ts';
 import type { NodeHealth } from './health/node_health.ts';
@@ -19,6 +20,7 @@ export interface AllParts {
   readonly members: Members;
   readonly shards: Shards;
   readonly raft: Consensus;
+  readonly minority: Minority;
   readonly admin: Administration;
   readonly events: Subscribers;
   readonly peers: Peers;

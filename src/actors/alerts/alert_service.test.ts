@@ -62,7 +62,7 @@ class World {
         shards: { table: () => undefined, standIn: () => this.standIn },
         raft: {
           lacksQuorum: false,
-          proposer: { proposeAsLeader: async () => undefined, probeQuorum: async () => 'lost' },
+          proposer: { proposeAsLeader: async () => undefined },
           leader: () => this.leader,
           keyed: () => ({ get: () => undefined, entries: () => [] }),
           propose: async () => undefined,

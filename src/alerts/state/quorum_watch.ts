@@ -3,34 +3,32 @@
  * unreachable voters may have one they are probably paging, so it waits: it cannot tell a partition from their failure.
  */
 
-import type { ClusterParts } from '../../cluster/index.ts';
-import type { Clock, Problem, Timer } from '../../lib/base/index.ts';
+import type { ClusterParts, QuorumVerdict } from '../../cluster/index.ts';
+import type { Clock, Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
 
-const probeIntervalMs = 1_000;
-
-type Cluster = ClusterParts<'events' | 'raft' | 'health'>;
+type Cluster = ClusterParts<'events' | 'raft' | 'minority'>;
 
 export class QuorumWatch {
   readonly #cluster: Cluster;
   readonly #clock: Clock;
   readonly #delayMs: number;
   readonly #listeners: (() => void)[] = [];
-  readonly #unsubscribe: () => void;
+  readonly #unsubscribes: readonly (() => void)[];
   /** The current period without a leader. */
-  #period: { sinceMs: number; mayAct: boolean; timer?: Timer } | undefined;
+  #period: { sinceMs: number; mayAct: boolean } | undefined;
 
   constructor(cluster: Cluster, clock: Clock, delayMs: number) {
     this.#cluster = cluster;
     this.#clock = clock;
     this.#delayMs = delayMs;
-    this.#unsubscribe = cluster.events.subscribe({
-      onFrozen: (lacksQuorum) => {
-        this.#period?.timer?.cancel();
-        this.#period = lacksQuorum ? { sinceMs: clock.monotonicMs(), mayAct: false } : undefined;
-        void this.#probe();
-      },
-    });
+    const onFrozen = (lacksQuorum: boolean): void => {
+      this.#period = lacksQuorum ? { sinceMs: clock.monotonicMs(), mayAct: false } : undefined;
+    };
+    this.#unsubscribes = [
+      cluster.events.subscribe({ onFrozen }),
+      cluster.minority.onProbe((verdict) => this.#decide(verdict)),
+    ];
   }
 
   get mayActAlone(): boolean {
@@ -48,22 +46,17 @@ export class QuorumWatch {
   }
 
   stop(): void {
-    this.#unsubscribe();
-    this.#period?.timer?.cancel();
+    for (const unsubscribe of this.#unsubscribes) unsubscribe();
     this.#period = undefined;
   }
 
-  async #probe(): Promise<void> {
+  #decide(verdict: QuorumVerdict): void {
     const period = this.#period;
     if (period === undefined) return;
-    const probed = await this.#cluster.raft.proposer.probeQuorum();
-    const verdict = this.#cluster.health.awaitsQuorum ? 'elsewhere' : probed;
-    if (period !== this.#period) return;
     const nowMs = this.#clock.monotonicMs();
     if (verdict === 'elsewhere') period.sinceMs = nowMs;
     const hasWaited = period.mayAct || nowMs - period.sinceMs >= this.#delayMs;
-    const mayAct = verdict === 'lost' || (verdict === 'unknown' && hasWaited);
-    period.timer = this.#clock.after(probeIntervalMs, () => void this.#probe());
+    const mayAct = verdict === 'unknown' ? hasWaited : verdict !== 'elsewhere';
     if (mayAct === period.mayAct) return;
     period.mayAct = mayAct;
     for (const listener of this.#listeners) listener();

@@ -64,8 +64,8 @@ export class Consensus {
     };
   }
 
-  /** Leader-only proposals and quorum probes. */
-  get proposer(): Pick<Proposer, 'proposeAsLeader' | 'probeQuorum'> {
+  /** Leader-only proposals. */
+  get proposer(): Pick<Proposer, 'proposeAsLeader'> {
     return this.#proposer;
   }
 

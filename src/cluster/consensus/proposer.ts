@@ -17,7 +17,6 @@ import { encodeCommand } from '../control/commands.ts';
 import { ProposalError, proposalErrorCodes } from '../errors.ts';
 import type { ClusterMetrics } from '../metrics.ts';
 import { commandBytesMax } from '../raft/options.ts';
-import { probeQuorum, type QuorumVerdict } from './quorum_probe.ts';
 import type { RaftGroup } from './raft_group.ts';
 
 const retryMs = 50;
@@ -90,12 +89,6 @@ export class Proposer {
     if (outcome === 'committed') return;
     const code = outcome === 'no_leader' ? proposalErrorCodes.noLeader : proposalErrorCodes.uncertain;
     throw new ProposalError(code, `this node could not commit a ${command.kind} command as the leader`);
-  }
-
-  probeQuorum(): Promise<QuorumVerdict> {
-    const voters = this.#group.node.group?.voters ?? [];
-    const addresses = voters.filter((id) => id !== this.#selfId).map((id) => this.#addressOf(id));
-    return probeQuorum(this.#pool, addresses, voters.length);
   }
 
   /** Whether this node has applied, within the deadline, all that had been committed when it was asked. */

@@ -63,7 +63,7 @@ export class PartitionSide {
     for (let member = living(); member !== undefined && this.#probing === probing; member = living()) {
       const state = await probeNode(pool(), member.meta.advertiseAddress, deadlineMs);
       if (this.#probing !== probing) return;
-      const isSilent = state === 'silent' || state === 'stopped';
+      const isSilent = state !== 'hasLeader' && state !== 'leaderless';
       if (isSilent !== this.#silent.has(id)) {
         if (isSilent) this.#silent.add(id);
         else this.#silent.delete(id);

@@ -32,7 +32,6 @@ function leader(fault?: 'lost' | 'late'): Committer {
         term: () => 2,
         keyed: () => ({ get: (key) => entries.get(key), entries: () => entries.values() }),
         proposer: {
-          probeQuorum: () => assert.fail('not used'),
           proposeAsLeader: async (command) => {
             assert.equal(command.kind, 'updateEntries');
             log.push(...command.updates.filter(({ space }) => space === 'push'));
