@@ -5,7 +5,7 @@ replicationFactor: 2
 retention: 15d
 # The URL for links in notifications. Defaults to that of the Ingress, or else of the Service.
 externalUrl: ""
-# Gets a request every minute while the monitoring works. Set it once all pods run 0.8.0. See docs/operate/heartbeat.md.
+# Gets a request every minute while the monitoring works. See docs/operate/heartbeat.md.
 heartbeatUrl: ""
 
 image:

@@ -21,19 +21,9 @@ async function loadWith(...existing: string[]) {
   return { paths: [http?.authorization?.credentialsFile, http?.tlsConfig.caFile], warnings };
 }
 
-test("relative paths start at the file's directory when the file is in both places or in neither", async () => {
-  assert.deepEqual(await loadWith('token', '/etc/am/token'), {
+test("relative paths start at the file's directory, also if the file is only in the working directory", async () => {
+  assert.deepEqual(await loadWith('token'), {
     paths: ['/etc/am/token', '/etc/am/tls/ca.pem'],
     warnings: [],
   });
-});
-
-test('a file that exists only in the working directory is used as in 0.1.0, with a warning', async () => {
-  assert.deepEqual(await loadWith('token', '/etc/am/tls/ca.pem'), {
-    paths: ['token', '/etc/am/tls/ca.pem'],
-    warnings: [
-      `/etc/am/token is missing or unreadable, so token in the working directory is used; write an absolute path in ${file}`,
-    ],
-  });
-  assert.deepEqual((await loadWith('tls/ca.pem')).paths, ['/etc/am/token', 'tls/ca.pem']);
 });

@@ -1,6 +1,5 @@
 /** Loads alertmanager.yml with its template files, and finds the settings that have no effect. */
 import { dirname } from 'node:path';
-import { joinDirectory } from '../../lib/config/index.ts';
 import { secretReferenceWarnings } from '../../lib/http/index.ts';
 import {
   type AlertmanagerOptions,
@@ -28,7 +27,9 @@ export async function loadAlertmanagerConfig(
   options: AlertmanagerOptions,
   files: Files,
 ): Promise<AlertmanagerSetup> {
-  const { config, warnings } = await parseWithPaths(options, files);
+  const directory = options.directory ?? dirname(options.file);
+  const config = parseAlertmanagerConfig(await files.readText(options.file), { ...options, directory });
+  const warnings: string[] = [];
   for (const name of config.ignoredSections)
     warnings.push(`section ${name} of the Alertmanager configuration has no effect yet`);
   const templateFiles: TemplateFile[] = [];
@@ -44,41 +45,6 @@ export async function loadAlertmanagerConfig(
     ...new Set(receiverWarnings(config, templates)),
   );
   return { config: { ...config, templateFiles }, warnings };
-}
-
-/**
- * Relative paths start at the file's directory. Release 0.1.0 read credentials and certificates from the working
- * directory, so a file that exists only there is still used.
- */
-async function parseWithPaths(
-  options: AlertmanagerOptions,
-  files: Files,
-): Promise<{ config: LoadedAlertmanagerConfig; warnings: string[] }> {
-  const text = await files.readText(options.file);
-  const joined = (path: string): string => joinDirectory(options.directory ?? dirname(options.file), path);
-  const isReadable = (path: string): Promise<boolean> =>
-    files.readText(path).then(
-      () => true,
-      () => false,
-    );
-  const relative = new Set<string>();
-  const inWorkingDirectory = new Set<string>();
-  const resolvePath = (path: string, field: string): string => {
-    if (!field.startsWith('templates') && joined(path) !== path) relative.add(path);
-    return inWorkingDirectory.has(path) ? path : joined(path);
-  };
-  const parse = (): LoadedAlertmanagerConfig => parseAlertmanagerConfig(text, { ...options, resolvePath });
-  const config = parse();
-  for (const path of relative) {
-    if (!(await isReadable(joined(path))) && (await isReadable(path))) inWorkingDirectory.add(path);
-  }
-  return {
-    config: inWorkingDirectory.size === 0 ? config : parse(),
-    warnings: [...inWorkingDirectory].map(
-      (path) =>
-        `${joined(path)} is missing or unreadable, so ${path} in the working directory is used; write an absolute path in ${options.file}`,
-    ),
-  };
 }
 
 function* routingWarnings(config: AlertmanagerConfig, templates: NotificationTemplates): Generator<string> {

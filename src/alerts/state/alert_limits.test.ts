@@ -54,7 +54,7 @@ for (const [pool, count, text] of [
 
 test("a user's alerts do not push another's out of the replicated state", () => {
   const state = new ControlState();
-  state.apply({ kind: 'raiseVersion', version: clusterVersions['0.10'] });
+  state.apply({ kind: 'raiseVersion', version: clusterVersions['0.11'] });
   const alerts = [...alertsOf('bank', 1), ...alertsOf('shop', 60, large)];
   state.apply({ kind: 'updateEntries', updates: new AlertRecords().updatesFor(alerts, [], 0) });
   const restored = new AlertRecords().restore({ entries: () => state.entries('alert') }, 0);

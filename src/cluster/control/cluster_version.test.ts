@@ -23,13 +23,13 @@ test('the common version counts live nodes, voters, and members that are down un
     versions.observe(peers, known);
     return versions.common(known, voters);
   };
-  assert.equal(common({ a: 9 }), 8, 'b has not been seen');
-  assert.equal(common({ a: 9 }, [member('a'), member('b', 'forgotten')]), 9);
-  assert.equal(common({ a: 9, b: 8 }), 8);
-  assert.equal(common({ a: 9, b: 9, joining: 8 }), 8);
-  assert.equal(common({ a: 9 }), 9, 'b went down after its upgrade');
-  assert.equal(common({ a: 9 }, members, ['a', 'unseen']), 8);
-  assert.equal(common({ a: 10, b: 10 }), 9, 'never beyond this release');
+  assert.equal(common({ a: 10 }), 9, 'b has not been seen');
+  assert.equal(common({ a: 10 }, [member('a'), member('b', 'forgotten')]), 10);
+  assert.equal(common({ a: 10, b: 9 }), 9);
+  assert.equal(common({ a: 10, b: 10, joining: 9 }), 9);
+  assert.equal(common({ a: 10 }), 10, 'b went down after its upgrade');
+  assert.equal(common({ a: 10 }, members, ['a', 'unseen']), 9);
+  assert.equal(common({ a: 11, b: 11 }), 10, 'never beyond this release');
 });
 
 test('the version never goes back, and a snapshot keeps it', () => {
@@ -78,5 +78,5 @@ test('one member holds the version, also while it is down, until it returns with
     versions.observe(alive, members);
     return versions.common(members, ['a']);
   };
-  assert.deepEqual([common(false, true), common(false), common(false, false)], [8, 8, 9]);
+  assert.deepEqual([common(false, true), common(false), common(false, false)], [9, 9, 10]);
 });

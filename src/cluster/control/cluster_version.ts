@@ -6,20 +6,18 @@
 import type { ControlMember } from './members.ts';
 
 /** The protocol number of each release whose formats a running member may lack. A released number never changes. */
-export const clusterVersions = { '0.10': 9, '0.11': 10 } as const;
+export const clusterVersions = { '0.11': 10 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
 /** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
 export const oldestVersion = 1;
 export const version04 = 3;
 export const version07 = 6;
-/** The version of release 0.8.0, at which release 0.9.0 can hold a cluster. */
-export const version08 = 7;
 /**
- * The version of release 0.9.0. Older nodes are refused, so every cluster may be raised to it. Earlier log
+ * The version of the previous release. Older nodes are refused, so every cluster may be raised to it. Earlier log
  * entries are replayed by the rules of their time.
  */
-export const version09 = 8;
+export const previousVersion = 9;
 export const newestVersion: number = clusterVersions['0.11'];
 
 /** False for an unknown member. */
@@ -53,6 +51,6 @@ export class AnnouncedVersions {
   common(members: readonly ControlMember[], voters: readonly string[]): number {
     const expected = members.filter(({ status }) => status !== 'forgotten').map(({ id }) => id);
     const ids = [...expected, ...voters, ...this.#alive];
-    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? version09));
+    return Math.min(newestVersion, ...ids.map((id) => this.#announced.get(id) ?? previousVersion));
   }
 }

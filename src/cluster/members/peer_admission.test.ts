@@ -76,7 +76,7 @@ test('streams that were opened before a node had its cluster ID are checked agai
   assert.deepEqual(await outcomes(caller, port), ['admitted']);
 });
 
-test('a node of release 0.8.0 is refused, and one of 0.9.0 while it holds version 0.8 or once the cluster version has been raised', async () => {
+test('a node before the previous release is refused, and one of that release once the cluster version has been raised', async () => {
   let clusterVersion = 1;
   const problems = Problems.of(new Registry());
   const admission = new PeerAdmission({
@@ -97,24 +97,14 @@ test('a node of release 0.8.0 is refused, and one of 0.9.0 while it holds versio
     }));
     return admission.filterGossip({ from, updates } as unknown as GossipPacket)?.updates.length;
   };
-  const [first, second, third] = [{ protocolMax: 7 }, { protocolMax: 8 }, { protocolMax: 9 }];
+  const [first, second, third] = [{ protocolMax: 8 }, { protocolMax: 9 }, { protocolMax: 10 }];
   assert.deepEqual([claims('relay', first), claims('b', first), claims('b')], [0, undefined, undefined]);
-  await assert.rejects(propose(), /b runs release 0.8.0 or older.* to 0.9.0 first, or stop all nodes/);
+  await assert.rejects(propose(), /b runs an older release.* to 0.10.0 first, or stop all nodes/);
   assert.equal(claims('b', second), 1);
   await assert.rejects(propose(), { code: 'admitted' });
-  const holding = { ...second, holdsVersion: true };
-  clusterVersion = 7;
-  assert.equal(claims('b', holding), undefined);
-  await assert.rejects(
-    propose(),
-    /b holds the cluster at version 0.8.* without --cluster.hold-version first/,
-  );
-  assert.deepEqual([claims('b', second), claims('b', { ...third, holdsVersion: true })], [1, 1]);
-  clusterVersion = 8;
-  assert.equal(claims('b', holding), 1, 'the flag came too late to have an effect');
-  clusterVersion = 9;
+  clusterVersion = 10;
   assert.equal(claims('b', second), undefined);
-  await assert.rejects(propose(), /b runs an older release than the cluster/);
+  await assert.rejects(propose(), /b runs an older release than this cluster/);
   assert.equal(claims('b', third), 1);
   await assert.rejects(propose(), { code: 'admitted' });
 });

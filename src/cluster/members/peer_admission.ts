@@ -13,7 +13,7 @@ import {
   TransportError,
   transportErrorCodes,
 } from '../../lib/rpc/index.ts';
-import { version08, version09 } from '../control/cluster_version.ts';
+import { previousVersion } from '../control/cluster_version.ts';
 import { type GossipPacket, isLiving, type Member, type MemberMeta } from '../gossip/types.ts';
 
 /** How long a refusal stays listed as a problem. Gossip retries an address more often than this. */
@@ -30,17 +30,9 @@ interface Deps {
 }
 
 /** Why a node's release cannot take part in this cluster; undefined if it can. */
-function releaseRefusal(
-  { id, protocolMax, holdsVersion }: MemberMeta,
-  clusterVersion: number,
-): string | undefined {
-  if (protocolMax < version09)
-    return `${id} runs release 0.8.0 or older, which cannot share a cluster with this one. Upgrade every node one release at a time, to 0.9.0 first, or stop all nodes and start them on the new release`;
-  if (protocolMax === version09 && holdsVersion === true && clusterVersion === version08)
-    return `${id} holds the cluster at version 0.8, which this release cannot join. Restart the 0.9.0 nodes without --cluster.hold-version first, or stop all nodes and start them on the new release`;
-  if (protocolMax < clusterVersion)
-    return `${id} runs an older release than the cluster has been upgraded to, and cannot read its Raft log. Start ${id} on the release of the other nodes`;
-  return undefined;
+function releaseRefusal({ id, protocolMax }: MemberMeta, clusterVersion: number): string | undefined {
+  if (protocolMax >= Math.max(previousVersion, clusterVersion)) return undefined;
+  return `${id} runs an older release than this cluster accepts. Start ${id} on the release of the other nodes. If the whole cluster is older than 0.10.0, upgrade it to 0.10.0 first, or stop all nodes and start them on the new release`;
 }
 
 export class PeerAdmission {

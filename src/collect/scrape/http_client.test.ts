@@ -251,7 +251,10 @@ test("errors keep the target's reason phrase, and name an unsupported transfer e
   assert.equal(await errorOf(`${encoded} identity\r\n${length}`), '');
   assert.match(await errorOf(`${encoded} gzip, chunked`, '0\r\n\r\n'), /transfer encoding: "gzip, chunked"$/);
   assert.equal(await errorOf(`${encoded} identity\r\n${length}\r\nConnection: close`), '');
-  assert.equal(await errorOf(`${encoded} chunked\r\nTransfer-Encoding: chunked`, '0\r\n\r\n'), '');
+  assert.match(
+    await errorOf(`${encoded} chunked\r\nTransfer-Encoding: chunked`, '0\r\n\r\n'),
+    /too many transfer encodings/,
+  );
 });
 
 test('targets with one address are scraped through their own Unix sockets, past the proxy', async (context) => {

@@ -24,8 +24,6 @@ export interface DecodeOptions {
   readonly file: string;
   /** Relative paths are joined to it; undefined leaves them as they are. */
   readonly directory?: string;
-  /** Replaces the joining to `directory`. Gets each path as written, and the field that has it. */
-  readonly resolvePath?: (path: string, field: string) => string;
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /**
    * '3.5': the fields of Prometheus' long-term line only, newer ones are unknown. 'latest' (the default):
@@ -53,7 +51,6 @@ export class DecodeContext {
   readonly problems: ConfigProblem[] = [];
   readonly secrets: ScalarNode[] = [];
   readonly directory: string | undefined;
-  readonly resolvePath: DecodeOptions['resolvePath'];
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly compatibility: Compatibility;
   readonly ignoreUnknownFields: boolean;
@@ -63,7 +60,6 @@ export class DecodeContext {
 
   constructor(options: DecodeOptions, nodes: number) {
     this.directory = options.directory;
-    this.resolvePath = options.resolvePath;
     this.environment = options.environment ?? {};
     this.compatibility = options.compatibility ?? 'latest';
     this.ignoreUnknownFields = options.ignoreUnknownFields ?? false;

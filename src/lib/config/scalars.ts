@@ -155,10 +155,8 @@ export const url: Decoder<string> = fromText('', (text) => {
 });
 
 /** A path; relative ones start at the configuration file's directory. */
-export const filePath: Decoder<string> = fromText(
-  '',
-  (text, scope) =>
-    scope.context.resolvePath?.(text, scope.path()) ?? joinDirectory(scope.context.directory, text),
+export const filePath: Decoder<string> = fromText('', (text, scope) =>
+  joinDirectory(scope.context.directory, text),
 );
 
 /** Joins a relative, non-empty path to the directory and cleans it. */

@@ -15,7 +15,7 @@ import {
   RetryableError,
 } from './exchange.ts';
 import { HeadRepair } from './head_repair.ts';
-import { isReadableAnyway, transferEncodingError } from './transfer_encoding.ts';
+import { transferEncodingError } from './transfer_encoding.ts';
 
 const http = process.getBuiltinModule('node:http');
 
@@ -103,7 +103,7 @@ export class Http1Connection implements Connection {
         reader.end();
       });
       const refusal = transferEncodingError(message);
-      if (refusal !== undefined && !isReadableAnyway(message)) reader.fail(refusal);
+      if (refusal !== undefined) reader.fail(refusal);
       else
         reader.start({
           status: message.statusCode ?? 0,

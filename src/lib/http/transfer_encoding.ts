@@ -14,8 +14,3 @@ export function transferEncodingError(message: IncomingMessage): Error | undefin
       : `unsupported transfer encoding: ${quoteGo(encoding)}`;
   return new Error(`net/http: HTTP/1.x transport connection broken: ${reason}`);
 }
-
-/** Whether a response that Go refuses is plainly chunked all the same. Release 0.1.0 read those. */
-export function isReadableAnyway({ headers }: IncomingMessage): boolean {
-  return /^((identity|chunked), *)+chunked$/i.test(headers['transfer-encoding'] ?? '');
-}

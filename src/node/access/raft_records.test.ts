@@ -47,7 +47,7 @@ for (const [version, stays] of [
 }
 
 test('10,000 failed requests push no change out of the audit log', async () => {
-  const { records } = replicated<never>('audit', clusterVersions['0.10']);
+  const { records } = replicated<never>('audit', clusterVersions['0.11']);
   const audit = new AuditLog({ records, nodeId: 'n', clock: systemClock, log: silentLogger });
   const entry = {
     user: 'shop',

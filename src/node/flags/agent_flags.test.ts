@@ -30,7 +30,7 @@ test('agent mode has its own directory and retention', () => {
   );
 });
 
-test("--agent leaves a server's data alone, and its cluster name keeps it out of a cluster of servers", () =>
+test("--agent refuses a server's data, and its cluster name keeps it out of a cluster of servers", () =>
   withFolder(async (folder) => {
     const start = (name: string, more: Record<string, string>) => {
       const flags = resolve({ 'storage.tsdb.path': `${folder}/${name}`, ...more }, existsSync);
@@ -38,11 +38,10 @@ test("--agent leaves a server's data alone, and its cluster name keeps it out of
       return flags;
     };
     const server = start('server', {});
-    const mistaken = start('server', { agent: 'true', 'storage.tsdb.retention.time': '1d' });
-    assert.partialDeepStrictEqual(mistaken, { isAgent: false, retentionTimeMs: 86_400_000 });
-    assert.match(mistaken.notYetEffective.join(), /--agent has no effect/);
-    const upgraded = resolve({ agent: 'true' }, (path) => path === 'data/node.json');
-    assert.partialDeepStrictEqual(upgraded, { isAgent: false, storagePath: 'data/', retentionTimeMs: 0 });
+    assert.throws(
+      () => start('server', { agent: 'true' }),
+      /--agent cannot be used on \S+server, because it holds a server's data/,
+    );
     for (let starts = 0; starts < 2; starts++) {
       const agent = start('agent', { agent: 'true' });
       assert.deepEqual([agent.isAgent, agent.clusterName], [true, `${server.clusterName}-agent`]);

@@ -66,15 +66,10 @@ export const agentFlags: FlagsOf<AgentFlags> = {
 export function agentOverrides(
   flags: AgentFlags & StorageFlags & Pick<ClusterFlags, 'clusterName'>,
   given: ReadonlySet<string>,
-  isReadable: (path: string) => boolean,
 ): Partial<typeof flags> {
-  const { storagePath, agentPath } = flags;
-  const hasData = (path: string): boolean => isReadable(join(path, identityFile));
-  const hasServerData = (path: string): boolean => hasData(path) && !isReadable(join(path, agentFile));
-  // Container images and charts set --storage.tsdb.path, and release 0.1.0 ran as a server despite --agent.
-  const keepsPath = given.has('storage.tsdb.path') || (hasServerData(storagePath) && !hasData(agentPath));
-  const path = keepsPath && !given.has('storage.agent.path') ? storagePath : agentPath;
-  if (hasServerData(path)) return { isAgent: false, storagePath: path };
+  // Container images and charts set --storage.tsdb.path.
+  const path =
+    given.has('storage.tsdb.path') && !given.has('storage.agent.path') ? flags.storagePath : flags.agentPath;
   return {
     storagePath: path,
     retentionTimeMs: Math.max(flags.agentMaxTimeMs, flags.agentMinTimeMs),
@@ -82,3 +77,6 @@ export function agentOverrides(
     clusterName: `${flags.clusterName}-agent`,
   };
 }
+
+export const hasServerData = (path: string, isReadable: (path: string) => boolean): boolean =>
+  isReadable(join(path, identityFile)) && !isReadable(join(path, agentFile));

@@ -2,7 +2,7 @@
 // environment, the environment over the default.
 
 import { errorText } from '../../lib/base/index.ts';
-import { agentOverrides } from './agent_flags.ts';
+import { agentOverrides, hasServerData } from './agent_flags.ts';
 import { portsInRange } from './cluster_flags.ts';
 import { parseSwitch } from './flag_parsers.ts';
 import type { FlagSpec } from './flag_spec.ts';
@@ -69,11 +69,6 @@ export function resolveNodeFlags(
       `--workers=${flags.workers}: --cluster.worker-ports=${flags.clusterWorkerPorts} allows only ${ports}; widen the range`,
     );
   const effective = withMode(flags, givenNames, isReadable);
-  if (flags.isAgent && !effective.isAgent) {
-    notYetEffective.push(
-      `--agent has no effect, because ${effective.storagePath} holds a server's data; set --storage.agent.path to an empty directory`,
-    );
-  }
   return { ...effective, givenNames, flagTexts, hasClusterFlags, notYetEffective, ignoredInPod };
 }
 
@@ -101,19 +96,23 @@ function withMode(
   const agentOnly = [...given].find((name) => name.startsWith('storage.agent.'));
   if (!flags.isAgent && agentOnly !== undefined)
     throw new FlagError(`--${agentOnly} can only be used with --agent`);
-  const effective = flags.isAgent ? { ...flags, ...agentOverrides(flags, given, isReadable) } : flags;
-  if (effective.isAgent && given.has('storage.tsdb.retention.time')) {
+  if (!flags.isAgent) return flags;
+  const agent = { ...flags, ...agentOverrides(flags, given) };
+  if (hasServerData(agent.storagePath, isReadable))
+    throw new FlagError(
+      `--agent cannot be used on ${agent.storagePath}, because it holds a server's data, which an agent would delete. Remove --agent, or set --storage.agent.path to an empty directory`,
+    );
+  if (given.has('storage.tsdb.retention.time')) {
     throw new FlagError(
       '--storage.tsdb.retention.time cannot be used with --agent; use --storage.agent.retention.max-time',
     );
   }
-  if (effective.isAgent && flags.bucketUrl !== '')
-    throw new FlagError('--storage.bucket.url cannot be used with --agent');
-  if (effective.isAgent && flags.takeOverUrls.length > 0)
+  if (flags.bucketUrl !== '') throw new FlagError('--storage.bucket.url cannot be used with --agent');
+  if (flags.takeOverUrls.length > 0)
     throw new FlagError(
       '--take-over cannot be used with --agent, which keeps no history and evaluates no rules',
     );
-  return effective;
+  return agent;
 }
 
 /** With one of the files missing, nodes would communicate unencrypted without the operator knowing. */

@@ -2,7 +2,7 @@
  * Runs on every node with `--take-over`. It asks the servers whether they run, proposes what follows from that, tells the
  * node whether to evaluate rules and send, and starts the imports that fall to this node.
  */
-import { isLiving, memberHasVersion } from '../../cluster/index.ts';
+import { isLiving } from '../../cluster/index.ts';
 import { CodedError, errorText, type Problem, repeat, type Timer } from '../../lib/base/index.ts';
 import type { TakeoverView } from '../../server/api/index.ts';
 import type { ImportDeps } from './deps.ts';
@@ -100,7 +100,7 @@ export class Takeover {
   /** What `/-/in-sync` waits for. Once it has succeeded, nothing here takes the node out of a load balancer again. */
   pendingSync(): string | undefined {
     if (this.#deps.isShadow) return 'the removal of --shadow, because the takeover sends nothing until then';
-    this.#hasBeenInSync ||= this.active !== undefined || this.#isUpgrading;
+    this.#hasBeenInSync ||= this.active !== undefined;
     return this.#hasBeenInSync ? undefined : 'the takeover';
   }
 
@@ -162,15 +162,6 @@ export class Takeover {
     };
   }
 
-  /** A takeover cannot begin during a rolling upgrade, which must not stop the rules or wait for `/-/in-sync`. */
-  get #isUpgrading(): boolean {
-    const { members } = this.#deps.cluster;
-    const isOlder = members
-      .all()
-      .some(({ meta }) => meta.holdsVersion === true || !memberHasVersion(meta, '0.10'));
-    return isOlder && !members.hasVersion('0.10');
-  }
-
   #decide(): void {
     const { cluster, store, clock, log, onChange } = this.#deps;
     const members = cluster.members.committed();
@@ -181,7 +172,7 @@ export class Takeover {
     const found = isAsking ? undefined : activeOn(store.state, view);
     // A node that goes ahead without a quorum keeps the time at which it first did.
     const active = found && found !== store.state?.active ? (this.active ?? found) : found;
-    const runsAnyway = this.#isUpgrading || (!isAsking && keepsRunning(store.state, view, this.#wasRunning));
+    const runsAnyway = !isAsking && keepsRunning(store.state, view, this.#wasRunning);
     const isWaiting = active === undefined && !runsAnyway;
     if (isWaiting === this.isWaiting && active?.sinceMs === this.active?.sinceMs) return;
     if (active !== undefined && active.sinceMs >= this.#startedAtMs)
@@ -193,7 +184,7 @@ export class Takeover {
   async #advance(signal: AbortSignal): Promise<void> {
     const { cluster, store, clock, urls, config } = this.#deps;
     const meta = cluster.members.get(cluster.nodeId)?.meta;
-    if (meta === undefined || cluster.raft.lacksQuorum || !cluster.members.hasVersion('0.10')) return;
+    if (meta === undefined || cluster.raft.lacksQuorum) return;
     const self = { node: meta.id, startedAtMs: meta.startedAtMs };
     const view = this.#nodeView();
     for (const event of eventsOf(view)) await store.apply(event);

@@ -47,7 +47,7 @@ export function takeoverView(state: TakeoverState | undefined, around: Surroundi
     return {
       ...empty,
       phase: 'waiting',
-      summary: 'The takeover begins when the cluster has formed, with release 0.10.0 or later on every node',
+      summary: 'The takeover begins when the cluster has formed',
     };
   const { active, report } = state;
   const sources = state.sources.map((source) => sourceView(source, around));

@@ -75,7 +75,7 @@ test('the chart has the same alerts, and applies defaultRules to them', {
   };
   assert.deepEqual(await rendered(), parse(read('deploy/rules/torchring.yml')).groups[0].rules);
   const changed = await rendered(
-    '--set=defaultRules.downFor=7m,defaultRules.disabled={TorchringProblem,TorchringTwoNodes}',
+    '--set=defaultRules.downFor=7m,defaultRules.disabled={TorchringError,TorchringTwoNodes}',
   );
   assert.deepEqual(
     changed
@@ -85,7 +85,7 @@ test('the chart has the same alerts, and applies defaultRules to them', {
   );
 });
 
-test("values of 0.2.0 work: a job named like one of the chart's, and no kubeState", {
+test("a job that is named like one of the chart's replaces it", {
   skip: skipWithoutServices,
 }, async () => {
   const run = async (program: string, ...words: string[]) =>
@@ -108,7 +108,6 @@ test("values of 0.2.0 work: a job named like one of the chart's, and no kubeStat
     [{ job_name: 'kube-state-metrics' }],
   );
   assert.match(own['rules.yml'], /KubeStateMetricsDown/);
-  assert.doesNotMatch((await files('kubeState=null'))['rules.yml'], /KubeStateMetricsDown/);
 });
 
 test("heartbeatUrl adds the Watchdog and the compose cluster's route to the chart", {

@@ -55,7 +55,7 @@ scrape_configs:
     {{- include "torchring.ownPods" (list . "node-exporter") | nindent 4 }}
       - {target_label: instance, source_labels: [__meta_kubernetes_pod_node_name]}
 {{- end }}
-{{- $kubeState := .Values.kubeState | default dict }}
+{{- $kubeState := .Values.kubeState }}
 {{- if $kubeState.enabled }}
   - job_name: kube-state-metrics
     honor_labels: true

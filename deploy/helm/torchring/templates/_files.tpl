@@ -14,20 +14,17 @@
 {{- $groups := .Values.ruleGroups }}
 {{- $defaults := .Values.defaultRules }}
 {{- if $defaults.enabled }}
-  {{- $text := .Files.Get "files/alerts.yaml" | replace "DOWN_FOR" $defaults.downFor | replace "WORKLOAD_FOR" ($defaults.workloadFor | default "5m") | replace "USAGE_FOR" $defaults.usageFor | replace "USAGE_PERCENT" (toString $defaults.usagePercent) }}
+  {{- $text := .Files.Get "files/alerts.yaml" | replace "DOWN_FOR" $defaults.downFor | replace "WORKLOAD_FOR" $defaults.workloadFor | replace "USAGE_FOR" $defaults.usageFor | replace "USAGE_PERCENT" (toString $defaults.usagePercent) }}
   {{- $rules := list }}
   {{- range (fromYaml $text).rules }}
     {{- $_ = set .annotations "runbook" (printf "docs/use/kubernetes-alerts.md#%s" (lower .alert)) }}
-    {{- /* After "helm upgrade --reuse-values" from 0.2.0 there is no kubeState, and so no exporter. */}}
-    {{- $lacksExporter := and (eq .alert "KubeStateMetricsDown") (not $.Values.kubeState) }}
-    {{- if not (or $lacksExporter (has .alert $defaults.disabled)) }}{{ $rules = append $rules . }}{{ end }}
+    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
-  {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. TorchringProblem is a former name. */}}
+  {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. */}}
   {{- $own := (.Files.Get "files/torchring.yml" | fromYaml).groups | required "files/torchring.yml is not a rule file: check out the repository with symbolic links" }}
-  {{- $disabled := ternary (append $defaults.disabled "TorchringError") $defaults.disabled (has "TorchringProblem" $defaults.disabled) }}
   {{- range (first $own).rules }}
     {{- if has .alert (list "TorchringNodeDown" "TorchringReloadFailed" "TorchringError") }}{{ $_ = set . "for" $defaults.downFor }}{{ end }}
-    {{- if not (has .alert $disabled) }}{{ $rules = append $rules . }}{{ end }}
+    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
   {{- $groups = prepend $groups (dict "name" "torchring-defaults" "rules" $rules) }}
 {{- end }}

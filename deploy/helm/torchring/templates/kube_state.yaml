@@ -1,4 +1,4 @@
-{{- $exporter := .Values.kubeState | default dict }}
+{{- $exporter := .Values.kubeState }}
 {{- if and $exporter.enabled (not $exporter.existingAddress) }}
 {{- $account := printf "%s-kube-state" (include "torchring.name" .) }}
 {{- $role := printf "%s-%s" $account .Release.Namespace }}

@@ -18,7 +18,7 @@ spec:
     - from: {{ toJson . }}
       ports: [{port: {{ $.Values.ports.http }}}, {port: {{ $.Values.ports.alertmanager }}}]
     {{- end }}
-{{- if and (.Values.kubeState).enabled (not .Values.kubeState.existingAddress) }}
+{{- if and .Values.kubeState.enabled (not .Values.kubeState.existingAddress) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -53,8 +53,6 @@ export async function queryCapacity(
   for (const id of without) query.append('without', id);
   const response = await client.ask('GET', `cluster/capacity?${query}`, deadlineMs);
   const { data } = (response.json ?? {}) as { data?: CapacityView };
-  if (response.status === 404)
-    throw new Error('the server has no capacity API, which needs Torchring 0.8.0 or later');
   if (data?.nodesNeeded === undefined) throw refusal(response);
   return data;
 }
@@ -132,10 +130,6 @@ async function queryCluster(client: ApiClient): Promise<ClusterOverview> {
   const response = await client.ask('GET', 'cluster', deadlineMs);
   const { data } = (response.json ?? {}) as { data?: ClusterOverview };
   if (data?.verdict !== undefined) return data;
-  if (data?.members !== undefined)
-    throw new Error(
-      'the node runs release 0.2.0 or older; use the torchring command of that release or of 0.3.0',
-    );
   throw refusal(response);
 }
 

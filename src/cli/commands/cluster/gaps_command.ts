@@ -39,7 +39,6 @@ async function run(client: ApiClient, { json, accept }: Values, cli: Cli): Promi
   const response = await (accept === undefined
     ? client.ask('GET', 'cluster/gaps', requestDeadlineMs)
     : client.ask('POST', 'cluster/gaps/accept', requestDeadlineMs, ids));
-  if (response.status === 404) throw new Error('the node runs a release before 0.5.0, which lists no gaps');
   if (response.status >= 300) throw refusal(response);
   if (accept !== undefined) {
     cli.out(`Accepted ${accept.join(', ')}: results no longer warn of these samples\n`);

@@ -41,8 +41,6 @@ export function registerPlannedWork(cluster: Command, cli: Cli): void {
       return run(values, async (client) => {
         const path = `cluster/maintenance?${new URLSearchParams({ id, for: time })}`;
         const response = await client.ask('POST', path, requestDeadlineMs);
-        if (response.status === 404)
-          throw new Error('the node runs a release before 0.5.0, which has no maintenance');
         if (response.status !== 204) throw refusal(response);
         cli.out(
           values.end === true

@@ -55,8 +55,6 @@ export async function runSplit({ yes, to, json }: SplitArguments, deps: Deps): P
 async function requestView({ client }: Deps): Promise<SplitView> {
   const response = await client.ask('GET', 'cluster/split', requestDeadlineMs);
   const { data } = (response.json ?? {}) as { data?: SplitView };
-  if (response.status === 404)
-    throw new Error('the server has no split API, which needs Torchring 0.4.0 or later');
   if (data?.obstacles === undefined) throw refusal(response);
   if (data.shards === 0) throw new Error('the cluster has not bootstrapped');
   return data;

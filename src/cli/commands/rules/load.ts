@@ -100,7 +100,7 @@ async function saveSlo(
     throw new Error(
       `Failed to save SLO "${id}" in namespace "${place.namespace}": ${error.replaceAll(`${place.namespace}:1: `, '')} (HTTP ${status})`,
     );
-  // An older node, or a proxy that passes only the rules API.
+  // A proxy may pass only the rules API.
   for (const group of groups) await saveGroup(client, place, group);
   return [`SLO "${id}" is stored without its source, because the server has no /api/v1/slos`];
 }

@@ -8,7 +8,7 @@ import { queuedAs } from '../admission.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { badParam, Params } from '../params.ts';
-import { alertsBody, postSilenceBody } from './body.ts';
+import { alertsBody, silenceBody } from './body.ts';
 import { type PermittedAlertmanager, silencesMatching, withPermit } from './permitted.ts';
 import { SchemaError, sendValue } from './respond.ts';
 
@@ -154,7 +154,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     return sendValue(reply, wantedSilences(await backend(request).silences(params.all('filter')), params));
   });
   app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
-    const posted = await postSilenceBody(request, (silence) => backend(request).postSilence(silence));
+    const posted = await backend(request).postSilence(silenceBody(request));
     auditNotes.set(request, { subject: posted.silenceID });
     return sendValue(reply, posted);
   });

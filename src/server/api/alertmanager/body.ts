@@ -1,15 +1,13 @@
 /** Checks that posted bodies are JSON and match the API's schema. The backend validates the values. */
-import { isDeepStrictEqual } from 'node:util';
 import type { FastifyRequest } from 'fastify';
-import { errorText, systemClock } from '../../../lib/base/index.ts';
+import { errorText } from '../../../lib/base/index.ts';
 import { parseGoUrl } from '../../../lib/config/index.ts';
-import { parseDateTime } from '../../../lib/model/index.ts';
 import { goJson } from '../go_json.ts';
 import { type Fields, goFields, isFields, parseBody, readTexts } from './go_decoding.ts';
-import { SchemaError, statusFor } from './respond.ts';
+import { SchemaError } from './respond.ts';
 
 /** Parses the body. Throws SchemaError, whose message calls the body `name`. */
-function jsonBody(request: FastifyRequest, name: string): ReturnType<typeof parseBody> {
+function jsonBody(request: FastifyRequest, name: string): unknown {
   const bytes = request.body instanceof Uint8Array ? request.body : new Uint8Array(0);
   if (bytes.length === 0) throw missing(name);
   const { 'content-type': contentType = 'application/octet-stream' } = request.headers;
@@ -59,40 +57,14 @@ function checkAlert(alert: Fields, index: number): void {
 }
 
 const alertFields = goFields(['labels', 'annotations', 'startsAt', 'endsAt', 'generatorURL']);
-const defaultResolveTimeoutMs = 5 * 60_000;
 
-/** Whether the backend will take the alert. */
-function isValidAlert(alert: Fields): boolean {
-  try {
-    checkAlert(alert, 0);
-  } catch {
-    return false;
-  }
-  const [startMs, endMs] = [alert['startsAt'], alert['endsAt']].map((time) =>
-    time === undefined || time === null || time === '' ? 0 : parseDateTime(String(time)),
-  );
-  if (startMs === undefined || endMs === undefined) return false;
-  const [labels, annotations] = [alert['labels'] as Fields, (alert['annotations'] ?? {}) as Fields];
-  return (
-    startMs <= (endMs > 0 ? endMs : systemClock.nowMs() + defaultResolveTimeoutMs) &&
-    Object.values(labels).some(Boolean) &&
-    !labels[''] &&
-    annotations[''] === undefined
-  );
-}
-
-/**
- * The body of POST /alerts. Throws SchemaError. Releases before 0.10.0 ignored keys such as `EndsAt`, so an alert that
- * is valid only without them is read without them.
- */
+/** The body of POST /alerts. Throws SchemaError. */
 export function alertsBody(request: FastifyRequest): readonly unknown[] {
-  const { forGo, plain } = jsonBody(request, 'alerts');
-  if (forGo === null) return [];
-  if (!Array.isArray(forGo)) throw unreadable('alerts', 'it is not a list of alerts');
-  return forGo.map((given, index) => {
+  const alerts = jsonBody(request, 'alerts') ?? [];
+  if (!Array.isArray(alerts)) throw unreadable('alerts', 'it is not a list of alerts');
+  return alerts.map((given, index) => {
     if (!isFields(given)) throw unreadable('alerts', `alert ${index} is not an object`);
-    const [alert, asWritten] = [alertFields(given), (plain as Fields[])[index] as Fields];
-    if (alert !== asWritten && !isValidAlert(alert) && isValidAlert(asWritten)) return asWritten;
+    const alert = alertFields(given);
     checkAlert(alert, index);
     return alert;
   });
@@ -134,23 +106,9 @@ function goSilence(given: Fields): Fields {
   return { ...silence, matchers: matchers.map((one) => (isFields(one) ? goMatcherFields(one) : one)) };
 }
 
-/**
- * Passes the body of POST /silences to `post`. Rejects with SchemaError. Releases before 0.10.0 ignored keys such as `ID`,
- * so a silence that is refused with them is tried without them.
- */
-export async function postSilenceBody<T>(
-  request: FastifyRequest,
-  post: (silence: Fields) => Promise<T>,
-): Promise<T> {
-  const { forGo, plain } = jsonBody(request, 'silence');
-  const given = forGo ?? {};
+/** The body of POST /silences. Throws SchemaError. */
+export function silenceBody(request: FastifyRequest): Fields {
+  const given = jsonBody(request, 'silence') ?? {};
   if (!isFields(given)) throw unreadable('silence', 'it is not an object');
-  const attempt = async (silence: Fields): Promise<T> => post(checkedSilence(silence));
-  const [silence, asWritten] = [goSilence(given), (plain ?? {}) as Fields];
-  try {
-    return await attempt(silence);
-  } catch (error) {
-    if (statusFor(error) >= 500 || isDeepStrictEqual(silence, asWritten)) throw error;
-    return attempt(asWritten).catch((second) => Promise.reject(statusFor(second) >= 500 ? second : error));
-  }
+  return checkedSilence(goSilence(given));
 }

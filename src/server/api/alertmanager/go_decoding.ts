@@ -9,17 +9,17 @@ export function isFields(value: unknown): value is Fields {
 
 const labelSetKeys = /"(labels|annotations)"(?=\s*:\s*\{)/g;
 
-/** The body's value, once for `goFields` and once as JSON.parse has it. They are usually one object. Throws SyntaxError. */
-export function parseBody(bytes: Uint8Array): { forGo: unknown; plain: unknown } {
+/** The body's value, for `goFields`. Throws SyntaxError. */
+export function parseBody(bytes: Uint8Array): unknown {
   const text = jsonText(bytes);
   const plain = parseFirstValue(text);
   let count = 0;
   for (const item of Array.isArray(plain) ? plain : [plain])
     count += Number(isFields(item?.labels)) + Number(isFields(item?.annotations));
-  if ((text.match(labelSetKeys)?.length ?? 0) <= count) return { forGo: plain, plain };
+  if ((text.match(labelSetKeys)?.length ?? 0) <= count) return plain;
   // JSON.parse keeps only the last value of a repeated key, so each key gets a number, which `goFields` removes.
   const numbered = text.replace(labelSetKeys, (_, name, at) => `"${name}\\u0000${at}"`);
-  return { forGo: parseFirstValue(numbered), plain };
+  return parseFirstValue(numbered);
 }
 
 const folded = (key: string): string => key.toUpperCase().toLowerCase();

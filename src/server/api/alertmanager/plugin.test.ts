@@ -167,19 +167,6 @@ const readAlerts: [string, object][] = [
   ],
   ['{"Labels":{"a":"\\ud83d"},"generatorUrl":"/x"}', { labels: { a: '\ufffd' }, generatorURL: '/x' }],
   ['{"labels":{"a":"b"},"labels":{"c":"d"}}', { labels: { a: 'b', c: 'd' } }],
-  // Alertmanager refuses the rest, but 0.9.0 ignored the keys.
-  ...[
-    { generatorUrl: 'no URL' },
-    { Annotations: 1 },
-    { Annotations: { '': 'x' } },
-    { Labels: null },
-    { StartsAt: 'soon' },
-    { StartsAt: '2999-01-01' },
-    { startsAt: '2020-01-02T00:00:00Z', EndsAt: '2020-01-01T00:00:00Z' },
-  ].map((more): [string, object] => {
-    const alert = { labels: { a: 'b' }, ...more };
-    return [JSON.stringify(alert), alert];
-  }),
 ];
 for (const [alert, expected] of readAlerts) {
   test(`the alert ${alert} is accepted, also with a stray character after the list`, async () => {
@@ -189,13 +176,6 @@ for (const [alert, expected] of readAlerts) {
   });
 }
 
-test('a silence that is valid only without its misspelled keys is accepted, as in 0.9.0', async () => {
-  for (const more of [{ ID: silenceId }, { Comment: 1 }]) {
-    const body = JSON.stringify({ ...silence, ...more });
-    assert.match(await post(await alertmanagerServer(), '/api/v2/silences', body), /^200 /);
-  }
-});
-
 const unreadable = (reason: string): string =>
   `400 {"code":400,"message":"parsing alerts body from \\"\\" failed, because ${reason}"}`;
 const refusedAlerts: [string, string][] = [
@@ -203,6 +183,8 @@ const refusedAlerts: [string, string][] = [
   ['{}', unreadable('it is not a list of alerts')],
   ['[{}]', required('0.labels')],
   ['[{"labels":{}},{"labels":null}]', required('1.labels')],
+  ['[{"labels":{"a":"b"},"Labels":null}]', required('0.labels')],
+  ['[{"labels":{"a":"b"},"Annotations":1}]', unreadable('annotations of alert 0 are not all strings')],
   ['[null]', unreadable('alert 0 is not an object')],
   ['[{"labels":{"a":1}}]', unreadable('labels of alert 0 are not all strings')],
   ['[{"labels":{"a":"b"},"annotations":[]}]', unreadable('annotations of alert 0 are not all strings')],
