@@ -18,6 +18,11 @@ export const problemKinds = {
     title: 'Quorum lost for good',
     remedy: 'Restore the data directories of the voters, or run "torchring cluster recover".',
   },
+  writes_refused: {
+    title: 'Writes refused without a quorum',
+    remedy:
+      'Restore the network or start the other nodes. If they will not return, run "torchring cluster recover". Senders retry meanwhile.',
+  },
   node_down: {
     title: 'Node down',
     remedy: 'Start the node again. If it will not return, run "torchring cluster forget NODE".',

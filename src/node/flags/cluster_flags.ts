@@ -40,6 +40,7 @@ export interface ClusterFlags {
   readonly clusterMinInSync: number;
   readonly clusterReplaceAfterMs: number;
   readonly clusterMaxMoveRate: number;
+  readonly clusterMinorityWrites: 'refuse' | 'accept';
   readonly clusterOnQuorumLoss: 'notify' | 'hold';
   readonly clusterSecretFile: string;
   readonly clusterTlsCertFile: string;
@@ -192,6 +193,14 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     value: 'size',
     initial: 512 * 1024 ** 2,
     parse: parseByteSize,
+  },
+  clusterMinorityWrites: {
+    name: 'cluster.minority-writes',
+    group: 'Cluster',
+    help: 'Whether a node takes remote write and OTLP while other nodes may have a quorum without it.',
+    value: 'refuse|accept',
+    initial: 'refuse',
+    parse: oneOf(['refuse', 'accept']),
   },
   clusterOnQuorumLoss: {
     name: 'cluster.on-quorum-loss',

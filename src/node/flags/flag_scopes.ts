@@ -102,6 +102,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   clusterMinInSync: 'cluster',
   clusterReplaceAfterMs: 'cluster',
   clusterMaxMoveRate: 'node',
+  clusterMinorityWrites: 'cluster',
   clusterOnQuorumLoss: 'cluster',
   clusterSecretFile: 'checked',
   clusterTlsCertFile: 'node',

@@ -12,6 +12,7 @@ const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
 /** Values for the flags for which `1` or `1s` is invalid or the default. */
 const otherValues: Record<string, string> = {
   'cluster.min-insync': '2',
+  'cluster.minority-writes': 'accept',
   'cluster.on-quorum-loss': 'hold',
   'storage.bucket.after': '2d',
   'storage.bucket.delete-delay': '1d',

@@ -21,7 +21,7 @@ export class DeletionScene {
   readonly startMs: number;
 
   private constructor(shape: Partial<ClusterShape>) {
-    const flags = { 'web.enable-admin-api': 'true' };
+    const flags = { 'web.enable-admin-api': 'true', 'cluster.minority-writes': 'accept' };
     this.cluster = new VirtualCluster({ seed: 1, nodes: 3, copies: 2, shards: 6, flags, ...shape });
     this.startMs = this.nowMs;
   }

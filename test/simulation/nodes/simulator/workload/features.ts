@@ -23,6 +23,7 @@ export const allFeatures = [
   'bucket',
   'splits',
   'outages',
+  'minorityWrites',
 ] as const;
 export type Feature = (typeof allFeatures)[number];
 
@@ -66,6 +67,7 @@ export const configOf = (features: readonly Feature[]): VirtualConfig => ({
   flags: {
     'web.enable-admin-api': 'true',
     'enable-feature': 'otlp-deltatocumulative',
+    ...(features.includes('minorityWrites') && { 'cluster.minority-writes': 'accept' }),
     ...(features.includes('bucket') && bucketFlags),
   },
   policy: policyOf(features),
