@@ -141,9 +141,12 @@ export interface SilenceChange {
   readonly put: readonly Silence[];
 }
 
+/** The time of an update is also the silence's version, so it grows even if the nodes' clocks differ. */
+const nextUpdateMs = ({ updatedAtMs }: Silence, nowMs: number): number => Math.max(nowMs, updatedAtMs + 1);
+
 function expired(silence: Silence, nowMs: number): Silence {
   const startsAtMs = silenceState(silence, nowMs) === 'pending' ? nowMs : silence.startsAtMs;
-  return { ...silence, startsAtMs, endsAtMs: nowMs, updatedAtMs: nowMs };
+  return { ...silence, startsAtMs, endsAtMs: nowMs, updatedAtMs: nextUpdateMs(silence, nowMs) };
 }
 
 function withinSize(silence: Silence, bytesMax: number): Silence {
@@ -169,7 +172,12 @@ export function putSilence(
     const kept = before.acknowledges && { acknowledges: before.acknowledges };
     return {
       id: before.id,
-      put: [withinSize({ ...kept, ...request, startsAtMs, updatedAtMs: nowMs }, sizeBytesMax)],
+      put: [
+        withinSize(
+          { ...kept, ...request, startsAtMs, updatedAtMs: nextUpdateMs(before, nowMs) },
+          sizeBytesMax,
+        ),
+      ],
     };
   }
   if (before?.acknowledges !== undefined && request.acknowledges === undefined)

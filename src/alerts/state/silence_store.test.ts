@@ -8,8 +8,8 @@ import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { silenceMatches } from '../alertmanager/index.ts';
 import { SilenceStore } from './silence_store.ts';
 
-function world(countMax: number) {
-  const [state, clock, seen] = [new ControlState(), new VirtualClock(), { reads: 0 }];
+function world(countMax: number, state = new ControlState()) {
+  const [clock, seen] = [new VirtualClock(), { reads: 0 }];
   const counted = <T>(value: T): T => {
     seen.reads++;
     return value;
@@ -28,7 +28,7 @@ function world(countMax: number) {
     clock,
     { countMax, sizeBytesMax: 0, retentionMs: 1_000 },
   );
-  const put = (consumer: string, comment = '', fields = {}) => {
+  const put = (consumer: string, comment = '', fields = {}, expected?: string) => {
     const [startsAt, endsAt] = [0, 60_000].map((inMs) => new Date(clock.nowMs() + inMs).toISOString());
     return store.put(
       {
@@ -40,6 +40,7 @@ function world(countMax: number) {
         ...fields,
       },
       consumer,
+      expected,
     );
   };
   return { state, clock, seen, store, put };
@@ -107,3 +108,56 @@ test('a silence that was stored with half a surrogate pair matches the label as 
   const id = await put('', '', { matchers: [{ name: 'a', value: 'cut \ud83d', isRegex: false }] });
   assert.ok(silenceMatches(store.get(id) ?? assert.fail(), Labels.fromRecord({ a: 'cut \ufffd' })));
 });
+
+const outcomes = async (...requests: Promise<string>[]): Promise<string[]> =>
+  (await Promise.allSettled(requests)).map((one) =>
+    one.status === 'fulfilled' ? 'saved' : one.reason.message,
+  );
+
+test('a firing has one acknowledgement, also when two nodes take one at once', async () => {
+  const firing = (startsAtMs: number) => ({
+    acknowledges: { fingerprint: 'f', startsAt: new Date(startsAtMs).toISOString() },
+  });
+  const first = world(100);
+  const second = world(100, first.state);
+  const taken = (name: string) => `this alert is already acknowledged by ${name}`;
+  const race = (fields: object) => outcomes(first.put('ann', '', fields), second.put('bob', '', fields));
+  const active = () => second.store.all().filter(({ endsAtMs }) => endsAtMs > first.clock.nowMs());
+  assert.deepEqual(await race(firing(5_000)), ['saved', taken('ann')]);
+  assert.deepEqual(await race(firing(5_000)), [taken('ann'), taken('ann')]);
+  // A second sender has reported an earlier start of the same firing.
+  assert.deepEqual(await race(firing(4_000)), [taken('ann'), taken('ann')]);
+  const takeOver = { ...firing(5_000), id: active()[0]?.id, startsAt: new Date(0).toISOString() };
+  assert.deepEqual(await race(takeOver), ['saved', taken('ann')]);
+  assert.equal(active().length, 1);
+  await second.store.expire(active()[0]?.id ?? '');
+  assert.deepEqual(active(), []);
+  assert.deepEqual(await race(firing(5_000)), ['saved', taken('ann')]);
+  assert.deepEqual(await race(firing(6_000)), ['saved', taken('ann')]);
+});
+
+for (const [what, change] of Object.entries({
+  'an edit': {},
+  'a change of matchers': { matchers: [{ name: 'a', value: 'c', isRegex: false }] },
+})) {
+  test(`${what} that names the version it has read is refused after another, also one at another node`, async () => {
+    const first = world(100);
+    const second = world(100, first.state);
+    const id = await first.put('ann');
+    const version = () => new Date(first.store.get(id)?.updatedAtMs ?? 0).toISOString();
+    const comments = () =>
+      first.store.all().flatMap(({ endsAtMs, comment }) => (endsAtMs > first.clock.nowMs() ? comment : []));
+    const old = version();
+    await second.put('bob', 'longer', { id });
+    await assert.rejects(first.put('ann', 'stale', { id, ...change }, old), { code: 'precondition_failed' });
+    assert.deepEqual(comments(), ['longer']);
+    const [won, lost] = await outcomes(
+      second.put('bob', 'first', { id }, version()),
+      first.put('ann', 'second', { id, ...change }, version()),
+    );
+    assert.deepEqual([won, comments()], ['saved', ['first']]);
+    assert.match(String(lost), /was changed by another request/);
+    await first.put('ann', 'again', { id, ...change }, version());
+    assert.deepEqual(comments(), ['again']);
+  });
+}

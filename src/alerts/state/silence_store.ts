@@ -1,6 +1,6 @@
 /** Silences in the Raft state: read on any node, changed by a proposal. */
-import { randomUUID } from 'node:crypto';
-import { type Consensus, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
+import { hash, randomUUID } from 'node:crypto';
+import { type Consensus, entryVersion, type KeyedEntry, spaceLimits } from '../../cluster/index.ts';
 import { type Clock, CodedError, FairPool, type OnRefusal, wellFormedJson } from '../../lib/base/index.ts';
 import {
   BadSilenceError,
@@ -11,6 +11,7 @@ import {
   type Silence,
   type SilenceChange,
   type SilenceLimits,
+  type SilenceRequest,
   silenceForgettable,
   silenceState,
   silenceView,
@@ -32,6 +33,24 @@ function decode({ key, payload }: KeyedEntry): Silence {
   if (version === formatVersion) return silence;
   throw new CodedError('silence_format', `silence ${key} has format version ${version}`);
 }
+
+type Firing = NonNullable<Silence['acknowledges']>;
+
+/** Has the form of a UUID, which Alertmanager's clients check. */
+const acknowledgementId = ({ fingerprint, startsAtMs }: Firing, count: number): string =>
+  hash('sha256', `${fingerprint} ${startsAtMs} ${count}`).replace(
+    /^(.{8})(.{4}).(.{3}).(.{3})(.{12}).*/,
+    '$1-$2-4$3-8$4-$5',
+  );
+
+const conflict = (id: string): CodedError =>
+  new CodedError(
+    'precondition_failed',
+    `silence ${id} was changed by another request; repeat your change on its current version`,
+  );
+
+const acknowledgedBy = ({ createdBy }: Silence): CodedError =>
+  new CodedError('already_acknowledged', `this alert is already acknowledged by ${createdBy}`);
 
 export class SilenceStore {
   readonly #raft: Consensus;
@@ -104,10 +123,64 @@ export class SilenceStore {
     this.#bytes.set(key, consumer, payload.length);
   }
 
-  /** A new silence, or an edit of an old one. Rejects with BadSilenceError, SilenceNotFoundError, ProposalError. */
-  async put(posted: unknown, consumer?: string): Promise<string> {
+  /**
+   * A new silence, or an edit of an old one. `expected` is the `updatedAt` that the old one must still have. Rejects with
+   * BadSilenceError, SilenceNotFoundError, ProposalError, or CodedError `precondition_failed` or `already_acknowledged`.
+   */
+  async put(posted: unknown, consumer?: string, expected?: string): Promise<string> {
     const request = { ...parsePostedSilence(posted), holder: consumer };
-    return this.#commitWithinLimits(putSilence(this, request, this.#clock.nowMs(), randomUUID, this.#limits));
+    const { acknowledges } = request;
+    const newId = acknowledges ? () => this.#nextAcknowledgementId(acknowledges) : randomUUID;
+    const change = putSilence(this, request, this.#clock.nowMs(), newId, this.#limits);
+    const before = this.get(request.id);
+    if (expected !== undefined && (before === undefined || Date.parse(expected) !== before.updatedAtMs))
+      throw before ? conflict(before.id) : new BadSilenceError('If-Match needs the id of a silence');
+    const rival = this.#rivalOf(request);
+    if (rival !== undefined) throw acknowledgedBy(rival);
+    return this.#commitWithinLimits(change, () => this.#commitChecked(change, expected ? before : undefined));
+  }
+
+  /** Nodes that acknowledge one firing at the same time choose the same ID, so Raft takes only the first. */
+  #nextAcknowledgementId(firing: Firing): string {
+    let count = 0;
+    while (this.#raft.keyed('silence').get(acknowledgementId(firing, count)) !== undefined) count++;
+    return acknowledgementId(firing, count);
+  }
+
+  /** Another acknowledgement of the same firing, whose start can move earlier but never later. */
+  #rivalOf({ id, acknowledges: firing }: SilenceRequest): Silence | undefined {
+    if (firing === undefined) return undefined;
+    const nowMs = this.#clock.nowMs();
+    return this.all().find(
+      (other) =>
+        other.id !== id &&
+        other.acknowledges?.fingerprint === firing.fingerprint &&
+        other.acknowledges.startsAtMs >= firing.startsAtMs &&
+        silenceState(other, nowMs) !== 'expired',
+    );
+  }
+
+  /** `unchanged` is the edited silence, if the change must fail once another has changed it. */
+  async #commitChecked({ id, put }: SilenceChange, unchanged: Silence | undefined): Promise<string> {
+    const [saved, ...replaced] = put as [Silence, ...Silence[]];
+    const isNew = this.#raft.keyed('silence').get(id) === undefined;
+    if (unchanged !== undefined) {
+      // A replaced silence only gets a new version here. It must go on muting until its successor is stored.
+      const next = isNew ? { ...unchanged, updatedAtMs: unchanged.updatedAtMs + 1 } : saved;
+      const version = entryVersion(this.#raft.keyed('silence').get(unchanged.id));
+      if (!(await this.#commitIf(next, version))) throw conflict(unchanged.id);
+      if (!isNew) return id;
+    }
+    if (!isNew || saved.acknowledges === undefined) return this.#commit({ id, put });
+    if (!(await this.#commitIf(saved, ''))) throw acknowledgedBy(this.get(id) ?? saved);
+    return this.#commit({ id, put: replaced });
+  }
+
+  /** Resolves with whether the silence's entry still had that version. */
+  async #commitIf(silence: Silence, expected: string): Promise<boolean> {
+    const put = this.#entryOf(silence);
+    await this.#raft.propose({ kind: 'updateEntryIf', update: { space: 'silence', put }, expected });
+    return entryVersion(this.#raft.keyed('silence').get(silence.id)) === entryVersion(put);
   }
 
   /** Restores a backed-up item of `all` under its original ID, unless that ID exists. Rejects like `put`. */
@@ -163,7 +236,7 @@ export class SilenceStore {
     return `exceeded maximum size of all silences: ${this.#bytes.used + payload.length} bytes (limit: ${totalBytes.limit} bytes)`;
   }
 
-  async #commitWithinLimits(change: SilenceChange): Promise<string> {
+  async #commitWithinLimits(change: SilenceChange, commit = () => this.#commit(change)): Promise<string> {
     const silence = change.put[0] as Silence;
     const [entry, consumer = ''] = [this.#entryOf(silence), silence.holder];
     if (entry.payload.length > entryBytesMax)
@@ -180,7 +253,7 @@ export class SilenceStore {
       throw new BadSilenceError(refusal);
     }
     this.#hold(entry, consumer);
-    return this.#commit(change).finally(() => this.#read(change.id));
+    return commit().finally(() => this.#read(change.id));
   }
 
   async #commit({ id, put }: SilenceChange): Promise<string> {

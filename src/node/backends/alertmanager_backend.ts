@@ -152,9 +152,15 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     return silenceView(found, this.#deps.clock.nowMs());
   }
 
-  async postSilence(silence: unknown, consumer?: string): Promise<{ readonly silenceID: string }> {
+  async postSilence(
+    silence: unknown,
+    consumer?: string,
+    expected?: string,
+  ): Promise<{ readonly silenceID: string }> {
     await this.#checkAcknowledged(parsePostedSilence(silence));
-    return { silenceID: await this.#parts.silences.put(silence, consumer) };
+    // The client may have read a newer version from another node.
+    if (expected !== undefined) await this.catchUp('silences');
+    return { silenceID: await this.#parts.silences.put(silence, consumer, expected) };
   }
 
   async #checkAcknowledged(request: SilenceRequest): Promise<void> {

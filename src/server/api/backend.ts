@@ -368,8 +368,12 @@ export interface AlertmanagerBackend {
   postCanaryAlerts(alerts: readonly unknown[], consumer?: string): Promise<void>;
   silences(filter: readonly string[]): Promise<unknown>;
   silence(id: string): Promise<unknown>;
-  /** The object as posted, with all required fields. */
-  postSilence(silence: unknown, consumer?: string): Promise<{ readonly silenceID: string }>;
+  /** The object as posted, with all required fields. `expected` is the `updatedAt` that an edited silence must have. */
+  postSilence(
+    silence: unknown,
+    consumer?: string,
+    expected?: string,
+  ): Promise<{ readonly silenceID: string }>;
   expireSilence(id: string): Promise<void>;
   reload(): Promise<void>;
 }

@@ -161,6 +161,7 @@ export interface Silence {
   matchers: Matcher[];
   startsAt: string;
   endsAt: string;
+  updatedAt: string;
   createdBy: string;
   comment: string;
   acknowledges?: { fingerprint: string; startsAt: string };

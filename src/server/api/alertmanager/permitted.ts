@@ -57,10 +57,19 @@ const everyAlert: AlertsQuery = {
 
 const forbidden = (message: string): ApiError => new ApiError('bad_data', message, { status: 403 });
 
-export function withPermit(backend: AlertmanagerBackend, permit: Permit): PermittedAlertmanager {
+/** `expected` is the version that an edited silence must have. */
+export function withPermit(
+  backend: AlertmanagerBackend,
+  permit: Permit,
+  expected?: string,
+): PermittedAlertmanager {
   const { scope, user, consumer } = permit;
   const postSilence = (silence: unknown): ReturnType<AlertmanagerBackend['postSilence']> =>
-    backend.postSilence(user === undefined ? silence : { ...(silence as object), createdBy: user }, consumer);
+    backend.postSilence(
+      user === undefined ? silence : { ...(silence as object), createdBy: user },
+      consumer,
+      expected,
+    );
   const all: PermittedAlertmanager = {
     status: () => backend.status(),
     alerts: (query) => backend.alerts(query),

@@ -38,6 +38,8 @@ export function statusFor(error: unknown): number {
   if (!(error instanceof CodedError)) return 500;
   if (error.code === 'not_supported') return 501;
   if (error.code === 'silence_not_found') return 404;
+  if (error.code === 'already_acknowledged') return 409;
+  if (error.code === 'precondition_failed') return 412;
   return badRequestCodes.has(error.code) ? 400 : statusOfError(error);
 }
 

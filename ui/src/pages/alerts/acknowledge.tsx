@@ -1,7 +1,7 @@
 import { Button, type ButtonProps, Group, Modal, Stack, TextInput } from '@mantine/core';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
-import { alertmanagerPath, postJson } from '../../api/client.ts';
+import { alertmanagerPath, HttpError, postJson } from '../../api/client.ts';
 import { useMay } from '../../api/session.ts';
 import type { Labels, RoutedAlert, Silence } from '../../api/types.ts';
 import { Notice } from '../../components/feedback.tsx';
@@ -86,10 +86,12 @@ function Form({ alert, current, action, close }: FormProps) {
       await client.invalidateQueries({ queryKey: ['alertmanager'] });
       close();
     },
+    onError: () => void client.invalidateQueries({ queryKey: ['alertmanager'] }),
   });
+  const isTaken = save.error instanceof HttpError && save.error.status === 409;
   const submit = (event: SyntheticEvent) => {
     event.preventDefault();
-    save.mutate();
+    if (!save.isPending) save.mutate();
   };
   return (
     <Stack component="form" onSubmit={submit}>
@@ -116,7 +118,10 @@ function Form({ alert, current, action, close }: FormProps) {
         onChange={(event) => setComment(event.target.value)}
       />
       {save.error && (
-        <Notice tone="bad" title="Failed to acknowledge the alert">
+        <Notice
+          tone={isTaken ? 'warn' : 'bad'}
+          title={isTaken ? 'Already acknowledged' : 'Failed to acknowledge the alert'}
+        >
           {save.error.message}
         </Notice>
       )}

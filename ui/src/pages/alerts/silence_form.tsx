@@ -2,7 +2,7 @@ import { Button, Drawer, Group, SimpleGrid, Stack, Textarea, TextInput } from '@
 import { useDebouncedValue } from '@mantine/hooks';
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
-import { alertmanagerPath, postJson } from '../../api/client.ts';
+import { alertmanagerPath, HttpError, postJson } from '../../api/client.ts';
 import { useAlertmanager } from '../../api/hooks.ts';
 import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
@@ -13,6 +13,8 @@ import { formatMatcher } from '../../lib/matchers.ts';
 import { updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
 import { type Draft, draftOf, emptyDraft, readDraft, readMatchers } from './silence_draft.ts';
 import { useAuthor } from './use_author.ts';
+
+const isConflict = (error: Error | null) => error instanceof HttpError && error.status === 412;
 
 function close() {
   updateUrl((params) => {
@@ -37,7 +39,7 @@ export function SilenceDrawer() {
         <Loaded query={silences} what="the silence">
           {() =>
             silence ? (
-              <SilenceForm key={id} original={silence} />
+              <SilenceForm key={id} latest={silence} />
             ) : (
               <Empty title="Silence not found">It may have expired and been removed.</Empty>
             )
@@ -50,7 +52,9 @@ export function SilenceDrawer() {
   );
 }
 
-function SilenceForm({ original }: { original?: Silence }) {
+function SilenceForm({ latest }: { latest?: Silence }) {
+  // The draft was made from this version, which may no longer be the latest.
+  const [original, setOriginal] = useState(latest);
   const [zone] = useTimeZone();
   const params = useUrlParams();
   const client = useQueryClient();
@@ -66,7 +70,10 @@ function SilenceForm({ original }: { original?: Silence }) {
   const [errors, setErrors] = useState<Partial<Draft>>({});
   const edited = original?.status.state === 'expired' ? undefined : original;
   const save = useMutation({
-    mutationFn: (body: object) => postJson(`${alertmanagerPath}/silences`, body),
+    mutationFn: (body: object) =>
+      postJson(`${alertmanagerPath}/silences`, body, edited && { 'if-match': `"${edited.updatedAt}"` }),
+    onError: (error) =>
+      isConflict(error) && client.invalidateQueries({ queryKey: ['alertmanager', 'silences'] }),
     onSuccess: async () => {
       if (!original) rememberAuthor(draft.createdBy);
       await client.invalidateQueries({ queryKey: ['alertmanager'] });
@@ -78,6 +85,14 @@ function SilenceForm({ original }: { original?: Silence }) {
     const result = readDraft(draft, zone, Date.now(), edited);
     setErrors(result.errors);
     if (result.body) save.mutate(result.body);
+  };
+  const loadLatest = () => {
+    if (!original || !latest) return;
+    const before = draftOf(original, zone);
+    const own = Object.entries(draft).filter(([name, text]) => text !== before[name as keyof Draft]);
+    setDraft({ ...draftOf(latest, zone), ...Object.fromEntries(own), ...(isAuthorFixed && { createdBy }) });
+    setOriginal(latest);
+    save.reset();
   };
   const set = (name: keyof Draft, value: string) => {
     setDraft({ ...draft, [name]: value });
@@ -116,7 +131,20 @@ function SilenceForm({ original }: { original?: Silence }) {
       <TextInput label="Created by" readOnly={isAuthorFixed} {...field('createdBy')} />
       <Textarea label="Comment" resize="vertical" {...field('comment')} />
       <Preview text={draft.matchers} />
-      {save.error && (
+      {isConflict(save.error) && (
+        <Notice
+          tone="warn"
+          title="Someone else has changed this silence"
+          action={
+            <Button size="xs" onClick={loadLatest}>
+              Load their changes
+            </Button>
+          }
+        >
+          Nothing was saved. Load their changes, which keeps the fields that you edited, and save again.
+        </Notice>
+      )}
+      {save.error && !isConflict(save.error) && (
         <Notice tone="bad" title="Failed to save the silence">
           {save.error.message}
         </Notice>

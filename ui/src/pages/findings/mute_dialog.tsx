@@ -78,8 +78,9 @@ function Covered(props: Props) {
 /** A browser opens six connections to a host, and the page needs one to refresh. */
 const requestsAtOnce = 5;
 
-const hasResolved = (error: unknown) =>
-  error instanceof HttpError && error.message.includes('no firing alert has');
+/** The alert has resolved, or someone else has acknowledged it. */
+const pagesNoMore = (error: unknown) =>
+  error instanceof HttpError && (error.status === 409 || error.message.includes('no firing alert has'));
 
 /** Stops at the first failure. Another attempt posts only the rest. */
 function useSaveAll(onSuccess: () => void) {
@@ -96,7 +97,7 @@ function useSaveAll(onSuccess: () => void) {
             await postJson(`${alertmanagerPath}/silences`, next);
             saved.add(JSON.stringify(next.matchers));
           } catch (error) {
-            if (!hasResolved(error)) errors.push(error);
+            if (!pagesNoMore(error)) errors.push(error);
           }
           if (saved.size % 25 === 0) setSavedCount(saved.size);
         }
