@@ -6,6 +6,7 @@ import { AnchoredRegex, quoteGo } from '../../../lib/model/index.ts';
 import { auditNotes, needs, permitOf } from '../access.ts';
 import { queuedAs } from '../admission.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
+import { expectedVersion } from '../documents.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
@@ -154,7 +155,8 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     return sendValue(reply, wantedSilences(await backend(request).silences(params.all('filter')), params));
   });
   app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
-    const posted = await backend(request).postSilence(silenceBody(request));
+    const permitted = withPermit(all, permitOf(request), expectedVersion(request) || undefined);
+    const posted = await permitted.postSilence(silenceBody(request));
     auditNotes.set(request, { subject: posted.silenceID });
     return sendValue(reply, posted);
   });
