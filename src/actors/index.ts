@@ -21,7 +21,7 @@ export {
 } from './query/calls.ts';
 export type { QueryOrigin, QueryRecord } from './query/query_accounting.ts';
 export { mergeQueryActivity } from './query/query_activity.ts';
-export { QueryService } from './query/query_service.ts';
+export { QueryService, type TableState } from './query/query_service.ts';
 export {
   type RuleOptions,
   type RuleSupportMessage,

@@ -71,8 +71,9 @@ async function getJson<T>(url: string): Promise<T> {
   return (await response.json()) as T;
 }
 
+/** Accepts a partial result, as the UI does, so the caller must look at `warnings`. */
 export function query(base: string, expr: string, atSeconds?: number): Promise<QueryResponse> {
-  const parameters = new URLSearchParams({ query: expr });
+  const parameters = new URLSearchParams({ query: expr, partial_response: 'true' });
   if (atSeconds !== undefined) parameters.set('time', String(atSeconds));
   return getJson(`${base}/api/v1/query?${parameters}`);
 }

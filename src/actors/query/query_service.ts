@@ -36,7 +36,8 @@ const lookupTimeoutMs = 60_000;
 /** The maximum queue length per concurrency slot. */
 const waitingPerRunningMax = 50;
 
-type ReadSpec = { readonly limits?: QueryLimits; readonly isTableOld?: boolean | undefined };
+export type TableState = Pick<QuerySpec, 'isTableOld' | 'otherQuorum'>;
+type ReadSpec = TableState & { readonly limits?: QueryLimits };
 
 export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly workers: LocalWorkers;
@@ -45,11 +46,8 @@ export interface QueryServiceDeps extends QueryAccountingDeps {
   readonly observer?: EntranceObserver;
   readonly blocked: () => readonly BlockedQuery[] | undefined;
   readonly usage: CallerUsage;
-  /**
-   * Waits at most `withinMs` until a query may start, and resolves with whether the shard table is current. If absent,
-   * queries start at once.
-   */
-  readonly ready?: (withinMs: number) => Promise<boolean>;
+  /** Waits at most `withinMs` until a query may start. If absent, queries start at once. */
+  readonly ready?: (withinMs: number) => Promise<TableState>;
 }
 
 export class QueryService {
@@ -61,10 +59,10 @@ export class QueryService {
   readonly #entrance: QueryEntrance;
   readonly #onRefusal: OnRefusal | undefined;
   readonly #clock: Clock;
-  readonly #ready: (withinMs: number) => Promise<boolean>;
+  readonly #ready: (withinMs: number) => Promise<TableState>;
 
   constructor(deps: QueryServiceDeps) {
-    const { workers, concurrencyMax, clock, ready = () => Promise.resolve(true) } = deps;
+    const { workers, concurrencyMax, clock, ready = () => Promise.resolve({}) } = deps;
     this.#accounting = new QueryAccounting(deps);
     this.usage = deps.usage;
     this.#blocked = deps.blocked;
@@ -126,7 +124,7 @@ export class QueryService {
   }
 
   /** For other kinds of reads: whether a read that begins now has a current shard table. */
-  isTablePresent(): Promise<boolean> {
+  tableState(): Promise<TableState> {
     return this.#ready(lookupTimeoutMs);
   }
 
@@ -163,12 +161,12 @@ export class QueryService {
     const { queueSeconds } = turn;
     const left = (): number => Math.max(1, Math.ceil(timeoutMs - (this.#clock.monotonicMs() - startedMs)));
     try {
-      const isTableOld = !(await this.#ready(left()));
+      const table = await this.#ready(left());
       signal.throwIfAborted();
       const leftMs = left();
       const limits = spec.limits && { ...spec.limits, timeoutMs: leftMs };
       const options = { signal, scope: turn.scope, deadlineMs: leftMs + marginMs };
-      response = await callThread(chosen(), call, { ...spec, queueSeconds, isTableOld, limits }, options);
+      response = await callThread(chosen(), call, { ...spec, ...table, queueSeconds, limits }, options);
       return response;
     } catch (error) {
       if (error instanceof CodedError && error.code === blockedQueryCode) {

@@ -43,7 +43,13 @@ test('the in-sync replicas on one side continue together, and unreachable ones m
   const entry = { owner: 'a', epoch: 2, replicas: ['a', 'b', 'c'], inSync: ['a', 'b', 'c'], holders: ['d'] };
   const sideOf = (...side: string[]) => provisionalTable({ version: 3, shards: [entry] }, side).shards[0];
   assert.equal(sideOf('a', 'b', 'c'), entry);
-  const ofTwo = { ...entry, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: ['c', 'd'] };
+  const ofTwo = {
+    ...entry,
+    replicas: ['a', 'b'],
+    inSync: ['a', 'b'],
+    holders: ['c', 'd'],
+    wereInSync: ['c'],
+  };
   assert.deepEqual(sideOf('a', 'b', 'd'), ofTwo);
   const taken = {
     ...ofTwo,
@@ -51,6 +57,7 @@ test('the in-sync replicas on one side continue together, and unreachable ones m
     replicas: ['b', 'c'],
     inSync: ['b', 'c'],
     holders: ['a', 'd'],
+    wereInSync: ['a'],
     standIn: 2,
   };
   assert.deepEqual(sideOf('b', 'c'), taken);

@@ -50,5 +50,13 @@ function withOwner(entry: ShardEntry, owner: string, reachable: ReadonlyMap<stri
   if (owner === entry.owner && survivors.length === entry.inSync.length) return entry;
   const inSync = survivors.includes(owner) ? [...new Set([owner, ...survivors])] : [owner];
   const holders = [...new Set([...entry.inSync, ...entry.holders])].filter((node) => !inSync.includes(node));
-  return { ...entry, owner, replicas: inSync, inSync, holders };
+  const wereInSync = entry.inSync.filter((node) => !reachable.has(node));
+  return {
+    ...entry,
+    owner,
+    replicas: inSync,
+    inSync,
+    holders,
+    ...(survivors.includes(owner) && { wereInSync }),
+  };
 }

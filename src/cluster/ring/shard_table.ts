@@ -26,6 +26,8 @@ export interface ShardEntry {
    * committed tables.
    */
   readonly standIn?: number;
+  /** Without a quorum: the `holders` that were in sync with this entry's owner. Absent in committed tables. */
+  readonly wereInSync?: readonly string[];
 }
 
 /** Committed by the Raft leader; the higher version wins. `shards` is indexed by shard number. */

@@ -211,7 +211,13 @@ export {
   withoutDiskOf,
   withoutFilled,
 } from './shards/known_gaps.ts';
-export { bucketReason, graverFault, type ShardFault, type UnevenRetention } from './shards/missing_data.ts';
+export {
+  bucketReason,
+  graverFault,
+  type PartialResponse,
+  type ShardFault,
+  type UnevenRetention,
+} from './shards/missing_data.ts';
 export { changedSince, type PastChangeList, PastChanges } from './shards/past_changes.ts';
 export {
   type JobPlacement,

@@ -188,7 +188,7 @@ test('remote write that no worker accepts gets a retryable status', async () => 
     }),
     features: [],
     partialResponse: true,
-    isTablePresent: async () => true,
+    tableState: async () => ({}),
     limits: { readSamplesMax: 0, readsMax: 1, frameBytesMax: 1, lookbackMs: 1 },
     config: () => undefined,
     clock: new VirtualClock(),

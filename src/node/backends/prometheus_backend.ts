@@ -42,6 +42,7 @@ import type { NodeServices } from '../wiring/services.ts';
 import { bucketStatus } from './bucket_status.ts';
 import { globalUrl } from './global_url.ts';
 import { jsonInSteps } from './json_in_steps.ts';
+import { partialResponseFor } from './partial_response.ts';
 import { RuleListings } from './rule_listings.ts';
 import { withLabelsIn } from './scoped_views.ts';
 import { askedEntries, scopedTsdbStatus, tsdbStatus, ValueCounter } from './tsdb_status.ts';
@@ -113,7 +114,7 @@ export class NodeBackend implements PrometheusBackend {
   #spec(
     expr: string,
     range: Pick<QuerySpec, 'startMs' | 'endMs' | 'stepMs' | 'instant'>,
-    { timeoutMs, lookbackMs, limit, partialResponse, stats, ...options }: QueryOptions,
+    { timeoutMs, lookbackMs, limit, stats, ...options }: QueryOptions,
   ): QuerySpec {
     const { limits } = this.#node.settings;
     const hasSteps = stats === 'all' && countsSteps(this.#node.flags.enableFeatures);
@@ -129,7 +130,7 @@ export class NodeBackend implements PrometheusBackend {
         timeoutMs: Math.min(timeoutMs ?? limits.timeoutMs, limits.timeoutMs),
         lookbackMs: lookbackMs ?? limits.lookbackMs,
       },
-      partialResponse: !options.refusesPartial && (partialResponse ?? this.#node.flags.queryPartialResponse),
+      partialResponse: partialResponseFor(options, this.#node.flags.queryPartialResponse),
       seriesMax: limit ?? 0,
       explains: options.explains === true,
       isFresh: options.isFresh === true,
@@ -156,8 +157,7 @@ export class NodeBackend implements PrometheusBackend {
     { selectors, fromMs, toMs, limit = 0, scope, ...options }: SelectorsRequest,
     signal: AbortSignal,
   ): Promise<Reply> {
-    const partialResponse =
-      !options.refusesPartial && (options.partialResponse ?? this.#node.flags.queryPartialResponse);
+    const partialResponse = partialResponseFor(options, this.#node.flags.queryPartialResponse);
     const spec = { what, label, selectors, fromMs, toMs, limit, partialResponse, scope };
     return this.#withInfos(this.#parts.queries.lookup(spec, signal, options));
   }

@@ -25,7 +25,6 @@ function backendWith(
     ask: async (make: (replyTo: unknown) => Message) => {
       const { name: type } = make(undefined);
       told.push(type);
-      if (type === 'federate') return { status: 200, body: new Uint8Array(), warnings: 0 };
       return type === 'remoteRead' ? { type: 'chunks' } : { bytes: Buffer.from('part'), isLast: false };
     },
   } as unknown as ActorRef<WorkerMessage>;
@@ -44,7 +43,7 @@ function backendWith(
     }),
     features: [],
     partialResponse: true,
-    isTablePresent: async () => true,
+    tableState: async () => ({}),
     limits,
     config: () => config,
     clock,
@@ -76,16 +75,11 @@ test('a disconnected client frees its slot, whether or not it has read anything'
   assert.equal(await running(), 0);
 });
 
-test('with a possibly stale shard table, remote read is refused, and federation is counted or refused', async () => {
-  const isTablePresent = async (): Promise<boolean> => false;
-  const { backend, registry } = backendWith(1, { isTablePresent });
+test('with a possibly stale shard table, remote read is refused', async () => {
+  const { backend } = backendWith(1, { tableState: async () => ({ isTableOld: true }) });
   assert.partialDeepStrictEqual(await backend.read(new Uint8Array(1), new AbortController().signal), {
     status: 503,
   });
-  assert.equal((await backend.federate(['up'], '')).status, 200);
-  assert.match(await registry.metrics(), /^prometheus_web_federation_warnings_total 1$/m);
-  const strict = backendWith(1, { isTablePresent, partialResponse: false });
-  assert.equal((await strict.backend.federate(['up'], '')).status, 503);
 });
 
 test('a write that cannot start in time is marked as refused for the load', async () => {

@@ -8,6 +8,7 @@ import {
   readCall,
   readEndCall,
   readNextCall,
+  type TableState,
   writeCall,
 } from '../../actors/index.ts';
 import type { OtlpRules, WriteRules } from '../../formats/remote/index.ts';
@@ -32,6 +33,7 @@ import {
   type FederateResponse,
   type OtlpBody,
   type Permit,
+  type QueryOptions,
   type ReadResponse,
   type RemoteBackend,
   requestCost,
@@ -44,6 +46,7 @@ import type { Policy } from '../../storage/policy/index.ts';
 import type { RemoteWriteOutcome } from '../../storage/shards/index.ts';
 import type { OtlpConfig, PrometheusConfig } from '../config/config_types.ts';
 import { sumsDeltas } from '../flags/features.ts';
+import { partialResponseFor } from './partial_response.ts';
 import { RoutingWorker } from './routing_worker.ts';
 
 const readsWaitingMax = 1_000;
@@ -70,10 +73,9 @@ export interface RemoteBackendDeps {
     readonly frameBytesMax: number;
     readonly lookbackMs: number;
   };
-  /** False: federation that lacks data fails. */
+  /** --query.partial-response. */
   readonly partialResponse: boolean;
-  /** Whether the shard table is current, so that reads find every shard. */
-  readonly isTablePresent: () => Promise<boolean>;
+  readonly tableState: () => Promise<TableState>;
   /** Undefined until the configuration is loaded. */
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** A section of the policy in force. Throws CodedError `unavailable` while the policy is not known. */
@@ -249,13 +251,13 @@ export class NodeRemoteBackend implements RemoteBackend {
       const { externalLabels } = this.#config().global;
       const blocked = this.#deps.policy?.('blockedQueries');
       const spec = { id, body, externalLabels, samplesMax: readSamplesMax, frameBytesMax, scope, blocked };
-      if (!(await this.#deps.isTablePresent())) throw incomplete();
+      if ((await this.#deps.tableState()).isTableOld)
+        throw new CodedError('incomplete', 'nodes that may hold some of the data are unreachable');
       signal.throwIfAborted();
       worker = this.#deps.workers.next();
       const start = await callThread(worker, readCall, spec, { signal });
       if ('warning' in start) {
-        if (permit.refusesPartial || !this.#deps.partialResponse)
-          throw new CodedError('incomplete', start.warning);
+        if (permit.refusesPartial) throw new CodedError('incomplete', start.warning);
         this.#readWarnings.inc();
       }
       if (start.type === 'chunks') {
@@ -276,13 +278,13 @@ export class NodeRemoteBackend implements RemoteBackend {
   async federate(
     selectors: readonly string[],
     accept: string,
-    { scope, refusesPartial }: Permit = {},
+    options: Permit & Pick<QueryOptions, 'partialResponse'> = {},
     signal?: AbortSignal,
   ): Promise<FederateResponse> {
     const format = negotiateFederateFormat(accept);
     try {
       const { externalLabels } = this.#config().global;
-      const isTablePresent = await this.#deps.isTablePresent();
+      const table = await this.#deps.tableState();
       const nowMs = this.#deps.clock.nowMs();
       const spec = {
         selectors,
@@ -290,14 +292,14 @@ export class NodeRemoteBackend implements RemoteBackend {
         externalLabels,
         nowMs,
         lookbackMs: this.#deps.limits.lookbackMs,
-        scope,
+        scope: options.scope,
+        partialResponse: partialResponseFor(options, this.#deps.partialResponse),
+        ...table,
       };
       const outcome = await callThread(this.#deps.workers.next(), federateCall, spec, { signal });
-      if (outcome.status === 500) this.#federationErrors.inc();
+      if (outcome.status >= 500) this.#federationErrors.inc();
       if (outcome.status !== 200) return outcome;
-      const warnings = Math.max(outcome.warnings, isTablePresent ? 0 : 1);
-      if (warnings > 0 && (refusesPartial || !this.#deps.partialResponse)) throw incomplete();
-      this.#federationWarnings.inc(warnings);
+      this.#federationWarnings.inc(outcome.warnings);
       return { status: 200, body: outcome.body, contentType: federateContentType(format) };
     } catch (error) {
       if (!(error instanceof CodedError)) throw error;
@@ -321,9 +323,6 @@ export class NodeRemoteBackend implements RemoteBackend {
     return config;
   }
 }
-
-const incomplete = (): CodedError =>
-  new CodedError('incomplete', 'nodes that may hold some of the data are unreachable');
 
 /** The parts of a streamed response, as the worker produces them. */
 async function* pieces(worker: Thread, id: number, end: () => void): AsyncGenerator<Uint8Array> {

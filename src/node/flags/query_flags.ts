@@ -73,8 +73,8 @@ export const queryFlags: FlagsOf<QueryFlags> = {
   queryPartialResponse: {
     name: 'query.partial-response',
     group: 'Queries',
-    help: 'Return incomplete results with a warning. With --no-query.partial-response they fail with 503.',
-    initial: true,
+    help: 'Return a result that lacks unreachable data with a warning, instead of 503, unless the client sends partial_response=false.',
+    initial: false,
     parse: parseSwitch,
   },
   queryMaxConcurrency: {

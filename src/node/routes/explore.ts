@@ -14,6 +14,7 @@ import {
   rangeOf,
   sendResponse,
 } from '../../server/api/index.ts';
+import { partialResponseFor } from '../backends/partial_response.ts';
 import { type NodeApi, started } from './node_api.ts';
 
 const rangeMsDefault = 15 * 60_000;
@@ -39,9 +40,11 @@ export function exploreRoutes(app: FastifyInstance, node: NodeApi): void {
           permitOf(request),
           clientSignal(request, reply),
         ];
-        const { scope, consumer, refusesPartial } = permit;
-        const partialResponse =
-          (partialResponseOf(params).partialResponse ?? flags.queryPartialResponse) && !refusesPartial;
+        const { scope, consumer } = permit;
+        const partialResponse = partialResponseFor(
+          { ...permit, ...partialResponseOf(params) },
+          flags.queryPartialResponse,
+        );
         const task = await taskOf(params, { signal, scope });
         const spec = { task, scope, consumer, partialResponse, limits: settings.limits };
         const text = `${task.kind}(${params.text(subject) ?? ''})`;

@@ -75,7 +75,6 @@ export class HttpServer {
     this.#alertmanager = new NodeAlertmanagerBackend({
       ...node,
       config: () => this.#routing,
-      partialResponse: node.flags.queryPartialResponse,
       clusterName: node.flags.clusterName,
       startedAtMs: node.clock.nowMs(),
     });

@@ -5,6 +5,13 @@ import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
+/** A node whose table is old may have been cut off before it knows, so only evidence rules another quorum out. */
+function otherQuorum({ nodeId, raft, minority }: ClusterContext['cluster']): string[] | undefined {
+  const voters = raft.group()?.voters ?? [];
+  const isNeeded = voters.length <= 2 && voters.includes(nodeId);
+  return isNeeded || minority.verdict === 'lost' ? undefined : minority.unreachable;
+}
+
 export function wireQueries(context: ClusterContext, table: PresentTable): QueryService {
   const { cluster, clock, workers, flags } = context;
   const usage = new CallerUsage(clock, context.registry);
@@ -12,8 +19,11 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
   return new QueryService({
     usage,
     blocked: () => policyInForce(cluster.raft)?.policy.blockedQueries,
-    // Without a shard table the query fails anyway.
-    ready: (withinMs) => (cluster.shards.readyForService ? table.ready(withinMs) : Promise.resolve(true)),
+    async ready(withinMs) {
+      // Without a shard table the query fails anyway.
+      const isTableOld = cluster.shards.readyForService && !(await table.ready(withinMs));
+      return { isTableOld, otherQuorum: otherQuorum(cluster) };
+    },
     workers,
     onRefusal: refusalReporter(context),
     observer: overloadReporter('queries', context),

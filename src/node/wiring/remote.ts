@@ -17,7 +17,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
     readObserver: overloadReporter('reads', node),
     onRefusal: refusalReporter({ clock, log, registry }),
     partialResponse: flags.queryPartialResponse,
-    isTablePresent: async () => (await node.services()?.queries.isTablePresent()) === true,
+    tableState: async () => (await node.services()?.queries.tableState()) ?? { isTableOld: true },
     limits: {
       readSamplesMax: flags.remoteReadSampleLimit,
       readsMax: flags.remoteReadConcurrentLimit,

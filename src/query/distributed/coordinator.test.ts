@@ -347,6 +347,29 @@ test('partial_response=false turns an incomplete result into a retryable error',
   );
 });
 
+test('by default a query fails for data that is unreachable, and warns of a node whose shards are replicated', async () => {
+  const cluster = new MemoryCluster(threeNodes());
+  const options = { range: at, partialResponse: 'unlessUnreachable' } as const;
+  cluster.away.set('c', { isSettled: true });
+  await assert.rejects(
+    coordinate(cluster, 'sum(m)', options),
+    /incomplete: node c is down; its data for shard/,
+  );
+  const assignment = cluster.assignment.bind(cluster);
+  let otherQuorum: string[] | undefined;
+  cluster.assignment = (...given) => {
+    const plain = assignment(...given);
+    const missing = plain.missing.map((one) => ({ ...one, isMereDoubt: true }));
+    return { ...plain, missing, lacksQuorum: true, otherQuorum };
+  };
+  assert.equal((await coordinate(cluster, 'sum(m)', options)).warnings.length, 2);
+  otherQuorum = ['b', 'c'];
+  await assert.rejects(
+    coordinate(cluster, 'sum(m)', options),
+    /nodes b, c may have a quorum without this node/,
+  );
+});
+
 test('a query is retried with the new table after a table change, and every series counts exactly once', async () => {
   const asked = [undefined, 'a', 'c'].flatMap((near) =>
     ['sum(m)', 'count(m + 0)', 'sum(topk(3, m))', 'sum(abs(m or m))'].map((expr) => ({ expr, near })),

@@ -3,7 +3,7 @@
  * fetches raw series for the rest, and computes the result.
  */
 import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
-import { StaleTableError } from '../../lib/model/index.ts';
+import { type PartialResponse, StaleTableError } from '../../lib/model/index.ts';
 import { type Charge, MemoryScope, SeriesApartError } from '../../lib/promql/index.ts';
 import {
   type DistributedPlan,
@@ -31,10 +31,9 @@ import { withBroadcastSides } from './broadcast_sides.ts';
 import { isCacheable } from './cache/cacheable.ts';
 import { ClusterStorage, ReplicasStorage } from './cluster_storage.ts';
 import type { CoordinatedResult } from './coordinated_result.ts';
-import { IncompleteResultError } from './errors.ts';
 import { type ExternalSeries, withExternal } from './external_series.ts';
 import { type Attempt, FanOut } from './fan_out.ts';
-import { Gaps } from './missing.ts';
+import { assertAcceptable, Gaps } from './missing.ts';
 import { NodeCalls } from './node_calls.ts';
 import { ExecuteKind, encodePartialRequest } from './payload.ts';
 import { MisplacedSeriesError } from './placement_check.ts';
@@ -56,8 +55,7 @@ export interface CoordinatedQuery {
   readonly limits: EngineLimits;
   /** The default subquery step: the global evaluation interval. */
   readonly subqueryStepMs: number;
-  /** False turns an answer that lacks data into IncompleteResultError. */
-  readonly partialResponse: boolean;
+  readonly partialResponse: PartialResponse;
   /** Counts the samples of each step. Default false. */
   readonly countsSteps?: boolean;
   /** Returns the query plan with statistics per operator. Default false. */
@@ -197,8 +195,9 @@ export class Coordinator {
       remote: fragments.source(compute, paceOf),
     };
     const result = await evaluate(plan.expr, signal).catch((error: unknown) => throwForPlan(error, plan));
-    const gapWarnings = gaps.warnings();
-    if (gapWarnings.length > 0 && !query.partialResponse) throw new IncompleteResultError(gapWarnings);
+    const missing = gaps.missing();
+    assertAcceptable(missing, query.partialResponse);
+    const gapWarnings = missing.warnings;
     return {
       value: result.value,
       infos: result.infos,

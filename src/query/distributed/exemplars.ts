@@ -8,6 +8,7 @@ import { formatFloat, type Labels } from '../../lib/model/index.ts';
 import type { Charge } from '../../lib/promql/index.ts';
 import { jsonList, parseJsonList } from './json_list.ts';
 import { lookupDeadlineMs, queryAll } from './lookup.ts';
+import type { Missing } from './missing.ts';
 import { ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
 import type { Replicas } from './replicas.ts';
 
@@ -54,10 +55,10 @@ export async function findExemplars(
   replicas: Replicas,
   request: LookupRequest,
   { signal, pace, charge }: ReadBudget,
-): Promise<{ readonly series: readonly ExemplarSeriesJson[]; readonly warnings: readonly string[] }> {
+): Promise<Missing & { readonly series: readonly ExemplarSeriesJson[] }> {
   const payload = (tableVersion: number): Uint8Array =>
     encodeLookup({ tableVersion, deadlineMs: lookupDeadlineMs }, 'exemplars', request);
-  const { payloads, warnings } = await queryAll(replicas, ExecuteKind.Exemplars, payload, signal);
+  const { payloads, ...missing } = await queryAll(replicas, ExecuteKind.Exemplars, payload, signal);
   const byLabels = new Map<string, ExemplarSeriesJson>();
   for (const bytes of payloads) {
     charge(bytes.length * parsedBytesPerByte);
@@ -72,7 +73,7 @@ export async function findExemplars(
     sortInSteps([...byLabels], ([a], [b]) => (a < b ? -1 : 1)),
     pace,
   );
-  return { series: sorted.map(([, series]) => series), warnings };
+  return { series: sorted.map(([, series]) => series), ...missing };
 }
 
 /** Every store returns labels sorted by name. */

@@ -119,7 +119,7 @@ export class FanOut {
         }
         for (const away of assignment.missing)
           gaps.add(away, leftOut(away.reason ?? 'is down'), away.isSettled);
-        if (assignment.lacksQuorum) gaps.addNoQuorum();
+        if (assignment.lacksQuorum) gaps.addNoQuorum(assignment.otherQuorum);
         this.gaps.join(gaps);
         return done;
       } catch (error) {

@@ -12,7 +12,7 @@ export { jsonList } from './json_list.ts';
 export type { LocalShards } from './local_shards.ts';
 export { findSeries, findStrings, type LookupResult, selectSeries } from './lookup.ts';
 export { joinRepeated, sortAndJoin } from './merge.ts';
-export { formatShards } from './missing.ts';
+export { assertAcceptable, formatShards, type Missing } from './missing.ts';
 export { type ClusterRead, selectInBatches, seriesPages } from './ordered_batches.ts';
 export { gapAdmits, gapWarning, lossWarnings, overlaps, retentionWarnings } from './past_warnings.ts';
 export type { LookupRequest } from './payload.ts';

@@ -7,13 +7,12 @@ import { BatchMemory, MemoryScope } from '../../lib/promql/index.ts';
 import { bytesOfSeries, type SelectRequest } from '../promql/index.ts';
 import { ClusterStorage, type ReadLimits } from './cluster_storage.ts';
 import { FanOut } from './fan_out.ts';
-import { Gaps } from './missing.ts';
+import { Gaps, type Missing } from './missing.ts';
 import { decodeStrings, ExecuteKind, encodeLookup, type LookupRequest } from './payload.ts';
 import type { OpenShards, Replicas } from './replicas.ts';
 
-export interface LookupResult<T> {
+export interface LookupResult<T> extends Missing {
   readonly values: readonly T[];
-  readonly warnings: readonly string[];
   /** There were more than the limit. */
   readonly isCut: boolean;
 }
@@ -39,14 +38,14 @@ export async function queryAll(
   kind: string,
   payload: (tableVersion: number) => Uint8Array,
   signal: AbortSignal,
-): Promise<{ payloads: Uint8Array[]; warnings: string[] }> {
+): Promise<Missing & { payloads: Uint8Array[] }> {
   const gaps = new Gaps();
   const fanOut = new FanOut(replicas, gaps);
   const payloads = await fanOut.underOneTable(signal, [], (attempt) => {
     const { whole, scattered } = attempt.assignment;
     return attempt.ask([...whole, ...scattered], { kind, payload }, signal);
   });
-  return { payloads, warnings: gaps.warnings() };
+  return { payloads, ...gaps.missing() };
 }
 
 interface Lookup<T> {
@@ -83,7 +82,7 @@ async function gather<T>(
     await inSlices(page.add(list), pace);
   }
   charge(-received);
-  return { values: await inSlices(page.sorted(), pace), warnings: gaps.warnings() };
+  return { values: await inSlices(page.sorted(), pace), ...gaps.missing() };
 }
 
 export async function findSeries(
@@ -98,13 +97,13 @@ export async function findSeries(
     decode: decodeLabelSets,
     findHere: (shards, own) => shards.series(asked, own),
   };
-  const { values, warnings } = await gather(
+  const { values, ...missing } = await gather(
     replicas,
     lookup,
     seriesPage({ limit: asked.limit, charge: budget.charge }),
     budget,
   );
-  return { ...cut(values, request), warnings };
+  return { ...cut(values, request), ...missing };
 }
 
 /** Label names, or the values of `label` when it is given. */
@@ -123,16 +122,16 @@ export async function findStrings(
     decode: decodeStrings,
     findHere: (shards, own) => shards.labels(label, asked, own),
   };
-  const { values, warnings } = await gather(
+  const { values, ...missing } = await gather(
     replicas,
     lookup,
     textPage({ limit: asked.limit, charge: budget.charge }),
     budget,
   );
-  return { ...cut(values, request), warnings };
+  return { ...cut(values, request), ...missing };
 }
 
-export interface SelectedSeries {
+export interface SelectedSeries extends Pick<Missing, 'unreachable'> {
   readonly series: readonly SeriesColumns[];
   readonly isIncomplete: boolean;
 }
@@ -149,5 +148,6 @@ export async function selectSeries(
   const memory = new MemoryScope(charge);
   const series = await storage.select({ ...request, charge: memory.charge, pace }, signal);
   memory.resize(bytesOfSeries(series));
-  return { series, isIncomplete: gaps.warnings().length > 0, isUnsettled: gaps.isUnsettled };
+  const { warnings, ...missing } = gaps.missing();
+  return { series, ...missing, isIncomplete: warnings.length > 0, isUnsettled: gaps.isUnsettled };
 }

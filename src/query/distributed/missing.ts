@@ -1,6 +1,12 @@
 /** The shards that are missing from a result, by node. */
 
-import { graverFault, type ShardFault, type ShardsAt } from '../../lib/model/index.ts';
+import {
+  graverFault,
+  type PartialResponse,
+  type ShardFault,
+  type UnreachableShards,
+} from '../../lib/model/index.ts';
+import { IncompleteResultError } from './errors.ts';
 
 /** `0-3, 7` for [0, 1, 2, 3, 7]. */
 export function formatShards(shards: Iterable<number>): string {
@@ -18,11 +24,27 @@ export function formatShards(shards: Iterable<number>): string {
 const noQuorumWarning =
   'incomplete answer: this node has no quorum; samples stored by other nodes may be missing, and their deletions not applied';
 
+/** What a result lacks. */
+export interface Missing {
+  readonly warnings: readonly string[];
+  /** Why data is out of reach. Empty or absent if the warnings are only about losses and doubts. */
+  readonly unreachable?: readonly string[];
+}
+
+/** Throws IncompleteResultError if the client does not accept such a result. */
+export function assertAcceptable({ warnings, unreachable = [] }: Missing, partial: PartialResponse): void {
+  if (partial !== true && unreachable.length > 0) throw new IncompleteResultError(unreachable);
+  if (partial === false && warnings.length > 0) throw new IncompleteResultError(warnings);
+}
+
 /** Collects gaps while a query runs; a node that fails several fragments is named once. */
 export class Gaps {
   readonly #byNode = new Map<string, { fault: ShardFault; shards: Set<number> }>();
   #isUnsettled = false;
   #lacksQuorum = false;
+  #otherQuorum: readonly string[] | undefined;
+  /** The nodes with data that no other node has returned. */
+  readonly #unreachable = new Set<string>();
 
   get isEmpty(): boolean {
     return this.#byNode.size === 0 && !this.#lacksQuorum;
@@ -38,7 +60,10 @@ export class Gaps {
     return [...this.#byNode].flatMap(([nodeId, { fault }]) => (fault.kind === 'doubt' ? nodeId : []));
   }
 
-  add({ nodeId, shards }: ShardsAt, fault: ShardFault, isSettled: boolean): void {
+  add(at: Omit<UnreachableShards, 'isSettled'>, fault: ShardFault, isSettled: boolean): void {
+    const { nodeId, shards, isMereDoubt = false } = at;
+    if (!isMereDoubt && (fault.kind === 'unreadable' || fault.kind === 'bucket'))
+      this.#unreachable.add(nodeId);
     if (!isSettled) this.#isUnsettled = true;
     const known = this.#byNode.get(nodeId) ?? { fault, shards: new Set() };
     known.fault = graverFault(known.fault, fault);
@@ -47,31 +72,48 @@ export class Gaps {
   }
 
   /** Notes that this node has no quorum, so it cannot know what others stored recently. */
-  addNoQuorum(): void {
+  addNoQuorum(otherQuorum?: readonly string[]): void {
     this.#lacksQuorum = true;
+    this.#otherQuorum ??= otherQuorum;
   }
 
   /** Adds the gaps of another collection. */
   join(other: Gaps): void {
-    this.#lacksQuorum ||= other.#lacksQuorum;
+    if (other.#lacksQuorum) this.addNoQuorum(other.#otherQuorum);
     for (const [nodeId, { fault, shards }] of other.#byNode) {
-      this.add({ nodeId, shards: [...shards] }, fault, !other.#isUnsettled);
+      const isMereDoubt = !other.#unreachable.has(nodeId);
+      this.add({ nodeId, shards: [...shards], isMereDoubt }, fault, !other.#isUnsettled);
     }
   }
 
   /** One warning per node, in the order of node ids. */
   warnings(): string[] {
-    const ofNodes = [...this.#byNode]
+    const ofNodes = this.#texts(() => true).map((text) => `incomplete answer: ${text}`);
+    return this.#lacksQuorum ? [noQuorumWarning, ...ofNodes] : ofNodes;
+  }
+
+  missing(): Missing {
+    const unreachable = this.#texts((nodeId) => this.#unreachable.has(nodeId));
+    const voters = this.#otherQuorum;
+    if (voters !== undefined) {
+      const nodes = voters.length > 1 ? `nodes ${voters.join(', ')}` : 'other nodes';
+      unreachable.push(`${nodes} may have a quorum without this node, and samples that it lacks`);
+    }
+    return { warnings: this.warnings(), ...(unreachable.length > 0 && { unreachable }) };
+  }
+
+  #texts(isNamed: (nodeId: string) => boolean): string[] {
+    return [...this.#byNode]
+      .filter(([nodeId]) => isNamed(nodeId))
       .sort(([a], [b]) => (a < b ? -1 : 1))
       .map(([nodeId, { fault, shards }]) => {
         const { kind, reason } = fault;
         const noun = shards.size === 1 ? 'shard' : 'shards';
-        if (kind === 'lost') return `incomplete answer: node ${nodeId} ${reason}`;
+        if (kind === 'lost') return `node ${nodeId} ${reason}`;
         if (kind === 'doubt')
-          return `incomplete answer: node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} may be out of date`;
+          return `node ${nodeId} ${reason}; its data for ${noun} ${formatShards(shards)} may be out of date`;
         const data = kind === 'bucket' ? 'older data' : 'its data';
-        return `incomplete answer: node ${nodeId} ${reason}; ${data} for ${noun} ${formatShards(shards)} is missing`;
+        return `node ${nodeId} ${reason}; ${data} for ${noun} ${formatShards(shards)} is missing`;
       });
-    return this.#lacksQuorum ? [noQuorumWarning, ...ofNodes] : ofNodes;
   }
 }

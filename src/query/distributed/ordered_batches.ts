@@ -62,11 +62,11 @@ export async function* selectInBatches(
     return;
   }
   let size = firstBatchSeries;
-  for await (const { values, warnings } of seriesPages(read, {
+  for await (const { values, warnings, unreachable = [] } of seriesPages(read, {
     ...selection,
     takesNeighbours: true,
   })) {
-    if (warnings.length > 0) yield { series: [], isIncomplete: true };
+    if (warnings.length > 0) yield { series: [], isIncomplete: true, unreachable };
     for (let from = 0; from < values.length;) {
       const wanted = values.slice(from, from + size);
       const narrowed = { ...selection, anyOf: [matchersCovering(wanted)] };
@@ -115,7 +115,8 @@ async function selectWithin(
       );
     }
     const series = await inSlices(mergeSeries(found.map((one) => one.series)), budget.pace);
-    return { series, memory, isIncomplete: found.some(({ isIncomplete }) => isIncomplete) };
+    const unreachable = found.flatMap((one) => one.unreachable ?? []);
+    return { series, memory, unreachable, isIncomplete: found.some(({ isIncomplete }) => isIncomplete) };
   } catch (error) {
     memory.release();
     if (bytesMax !== undefined && (error instanceof BatchTooLargeError || isMemoryError(error)))

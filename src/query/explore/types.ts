@@ -19,7 +19,10 @@ export interface EmptyTask extends Range {
 }
 
 export interface ExploreSpec
-  extends Pick<QuerySpec, 'scope' | 'consumer' | 'limits' | 'partialResponse' | 'isTableOld'> {
+  extends Pick<
+    QuerySpec,
+    'scope' | 'consumer' | 'limits' | 'partialResponse' | 'isTableOld' | 'otherQuorum'
+  > {
   readonly task: ChangesTask | EmptyTask;
 }
 

@@ -3,15 +3,20 @@
 import { FederateBody } from '../../formats/remote/index.ts';
 import { errorText, inSlices } from '../../lib/base/index.ts';
 import type { FederateOutcome, FederateSpec } from '../../storage/shards/index.ts';
-import { lossWarnings, selectInBatches } from '../distributed/index.ts';
+import {
+  assertAcceptable,
+  IncompleteResultError,
+  lossWarnings,
+  selectInBatches,
+} from '../distributed/index.ts';
 import { parseSelector } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 
 const deadlineMs = 60_000;
 
-/** Never rejects. Data of a node that is down is missing and counted as a warning. All selectors share one budget. */
+/** Never rejects. All selectors share one budget. */
 export async function federate(
-  { selectors, format, externalLabels, nowMs, lookbackMs, scope }: FederateSpec,
+  { selectors, format, externalLabels, nowMs, lookbackMs, partialResponse = true, ...asking }: FederateSpec,
   deps: ReadDeps,
   signal: AbortSignal,
 ): Promise<FederateOutcome> {
@@ -25,22 +30,26 @@ export async function federate(
   }
   let read: ReturnType<typeof beginRead> | undefined;
   try {
-    read = beginRead(deps, { scope }, deadlineMs, signal);
+    read = beginRead(deps, asking, deadlineMs, signal);
     const { pace, charge } = read.budget;
     const body = new FederateBody(format, externalLabels, charge);
     const newestAt = { firstMs: nowMs, stepMs: 1, steps: 1 };
     const selection = { anyOf, fromMs: nowMs - lookbackMs, toMs: nowMs, newestAt };
     const { lost, expired } = lossWarnings(read.replicas, selection);
+    assertAcceptable({ warnings: [...lost, ...expired] }, partialResponse);
     let warnings = lost.length + expired.length;
     // Listing the series first takes longer than reading one sample of each, and a scrape has a short timeout.
     const wholeBytesMax = Math.ceil(deps.memoryMax / 2) || Number.MAX_SAFE_INTEGER;
     for await (const batch of selectInBatches(read, selection, wholeBytesMax)) {
-      if (batch.isIncomplete) warnings ||= 1;
+      if (batch.isIncomplete) {
+        assertAcceptable({ ...batch, warnings: ['a replica may be out of date'] }, partialResponse);
+        warnings ||= 1;
+      }
       await inSlices(body.add(batch.series), pace);
     }
     return { status: 200, body: await inSlices(body.finish(), pace), warnings };
   } catch (error) {
-    return { status: 500, message: errorText(error) };
+    return { status: error instanceof IncompleteResultError ? 503 : 500, message: errorText(error) };
   } finally {
     read?.end();
   }

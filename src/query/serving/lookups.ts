@@ -5,14 +5,15 @@
 import { endsStep, inSlices, type ReadBudget } from '../../lib/base/index.ts';
 import { collectingAfter, MemoryScope } from '../../lib/promql/index.ts';
 import {
+  assertAcceptable,
   type ClusterRead,
   type ExternalSources,
   findExemplars,
   findSeries,
   findStrings,
-  IncompleteResultError,
   jsonList,
   lossWarnings,
+  type Missing,
   scopedSources,
   seriesPages,
   withExternalLabels,
@@ -101,10 +102,10 @@ export class Lookups {
     const anyOf = selectorsOf(this.#deps.engine.parse(selectors[0] ?? '')).map(({ matchers }) => matchers);
     if (anyOf.length === 0) return responseOf('');
     const request = { anyOf, fromMs, toMs };
-    const { series, warnings } = await findExemplars(replicas, request, budget);
+    const { series, ...missing } = await findExemplars(replicas, request, budget);
     return {
       data: await listOf(series, JSON.stringify, budget),
-      warnings: warningsOf({ warnings }, spec),
+      warnings: warningsOf(missing, spec),
       infos: [],
     };
   }
@@ -117,6 +118,7 @@ export class Lookups {
     const past = [...warningsOf({ warnings: lost }, spec), ...expired];
     if (spec.what === 'series') {
       const own = await findSeries(replicas, request, budget);
+      assertAcceptable(own, spec.partialResponse ?? true);
       const found = await withExternalLabels(
         own,
         scopedSources(this.externalSources, spec.scope),
@@ -152,12 +154,12 @@ function textListOf(texts: readonly string[], budget: ReadBudget): Promise<Uint8
   return listOf(starts, (from) => JSON.stringify(texts.slice(from, from + textsAtOnce)).slice(1, -1), budget);
 }
 
-/** Throws IncompleteResultError if partial responses are not allowed. */
+/** Throws IncompleteResultError if the client does not accept the result. */
 function warningsOf(
-  found: { readonly warnings: readonly string[]; readonly isCut?: boolean },
-  { partialResponse }: LookupSpec,
+  found: Missing & { readonly isCut?: boolean },
+  { partialResponse = true }: LookupSpec,
 ): string[] {
-  if (partialResponse === false && found.warnings.length > 0) throw new IncompleteResultError(found.warnings);
+  assertAcceptable(found, partialResponse);
   return found.isCut ? [...found.warnings, truncated] : [...found.warnings];
 }
 

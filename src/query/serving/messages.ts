@@ -1,5 +1,5 @@
 /** Queries and their results as they travel between threads. */
-import type { FloatHistogram, Labels, SeriesScope } from '../../lib/model/index.ts';
+import type { FloatHistogram, Labels, PartialResponse, SeriesScope } from '../../lib/model/index.ts';
 import type { Reservation } from '../../lib/promql/index.ts';
 import type { BlockedQuery } from '../../storage/policy/index.ts';
 import type { BatchedQuery, RuleRound } from '../distributed/index.ts';
@@ -28,7 +28,7 @@ export interface QuerySpec {
   readonly limits: QueryLimits;
   /** The series that the caller may read. Absent: all. */
   readonly scope?: SeriesScope | undefined;
-  readonly partialResponse: boolean;
+  readonly partialResponse: PartialResponse;
   /** Only the queries of API clients have this. */
   readonly blocked?: readonly BlockedQuery[] | undefined;
   /** Replays a rule's past steps and, like the rule, tolerates gaps where samples were never produced. */
@@ -49,6 +49,8 @@ export interface QuerySpec {
   readonly queueSeconds?: number;
   /** The shard table may be stale, so the result warns that data may be missing. */
   readonly isTableOld?: boolean;
+  /** Set if other nodes may have a quorum whenever this one lacks it: the voters that are known to be unreachable. */
+  readonly otherQuorum?: readonly string[] | undefined;
   /** Set for the query of a rule, which never leaves its thread. */
   readonly round?: RuleRound | undefined;
 }
@@ -87,7 +89,8 @@ export interface BatchSpec extends Omit<QuerySpec, 'expr'> {
 /** For each query of a batch; see BatchOutcome. Queries beyond its end were not run. */
 export type BatchResults = readonly (VectorResult | 'empty' | 'failed')[];
 
-export interface LookupSpec extends Partial<Pick<QuerySpec, 'scope' | 'partialResponse' | 'isTableOld'>> {
+export interface LookupSpec
+  extends Partial<Pick<QuerySpec, 'scope' | 'partialResponse' | 'isTableOld' | 'otherQuorum'>> {
   /** `format` and `tree` read no data: they pretty-print an expression or return its syntax tree. */
   readonly what:
     | 'series'

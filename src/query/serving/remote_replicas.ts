@@ -73,7 +73,10 @@ class OwnShards implements NearReplicas {
 
 /** Details of the requesting query; absent for other reads. */
 export type AskingQuery = Partial<
-  Pick<QuerySpec, 'scope' | 'traceparent' | 'isTableOld' | 'startMs' | 'endMs' | 'stepMs' | 'limits'>
+  Pick<
+    QuerySpec,
+    'scope' | 'traceparent' | 'isTableOld' | 'otherQuorum' | 'startMs' | 'endMs' | 'stepMs' | 'limits'
+  >
 > & {
   /** It is known to be small, so its series need not be counted. */
   readonly isSmall?: boolean;
@@ -138,7 +141,10 @@ export class RemoteReplicas implements Replicas {
     const assignment = doubted
       ? this.#view.assignmentWithout(silent ?? noNodes, false, doubted)
       : this.#assignment(silent, selections);
-    return this.#query.isTableOld === true ? { ...assignment, lacksQuorum: true } : assignment;
+    const { isTableOld, otherQuorum } = this.#query;
+    return isTableOld || assignment.lacksQuorum
+      ? { ...assignment, lacksQuorum: true, otherQuorum }
+      : assignment;
   }
 
   #assignment(

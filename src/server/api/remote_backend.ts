@@ -61,7 +61,7 @@ export interface RemoteBackend {
   federate(
     selectors: readonly string[],
     accept: string,
-    permit: Permit,
+    options: Permit & { readonly partialResponse?: boolean },
     signal: AbortSignal,
   ): Promise<FederateResponse>;
 }

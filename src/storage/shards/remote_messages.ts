@@ -7,7 +7,7 @@ import type {
   Relabeled,
   WriteRules,
 } from '../../formats/remote/index.ts';
-import type { SeriesScope } from '../../lib/model/index.ts';
+import type { PartialResponse, SeriesScope } from '../../lib/model/index.ts';
 import type { BlockedQuery } from '../policy/index.ts';
 
 export interface RemoteWriteRequest extends WriteRules {
@@ -70,6 +70,10 @@ export interface RemoteReadPart {
 }
 
 export interface FederateSpec {
+  /** Default true. */
+  readonly partialResponse?: PartialResponse;
+  readonly isTableOld?: boolean;
+  readonly otherQuorum?: readonly string[] | undefined;
   readonly scope?: SeriesScope | undefined;
   readonly selectors: readonly string[];
   readonly format: FederateFormat;
@@ -80,4 +84,4 @@ export interface FederateSpec {
 
 export type FederateOutcome =
   | { readonly status: 200; readonly body: Uint8Array; readonly warnings: number }
-  | { readonly status: 400 | 500; readonly message: string };
+  | { readonly status: 400 | 500 | 503; readonly message: string };

@@ -47,7 +47,15 @@ test('a node with samples that the table does not list is read too, or named as 
     { nodeId: 'a', shards: [0] },
     { nodeId: 'b', shards: [0] },
   ]);
-  assert.deepEqual(missing, [{ nodeId: 'dead', shards: [0], isSettled: true }]);
+  assert.deepEqual(missing, [{ nodeId: 'dead', shards: [0], isSettled: true, isMereDoubt: true }]);
+});
+
+test('without a quorum, a shard is replicated only if the down node was in sync with a live one', () => {
+  const shards = [{ ...entry('a', ['dead']), wereInSync: ['dead'] }, entry('a', ['dead'])];
+  assert.deepEqual(assignmentOf({ version: 1, shards }, { live, isSettled: () => false }).missing, [
+    { nodeId: 'dead', shards: [1], isSettled: false },
+    { nodeId: 'dead', shards: [0], isSettled: false, isMereDoubt: true },
+  ]);
 });
 
 test('no shard is read whole on one node and raw on another', () => {

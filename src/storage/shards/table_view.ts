@@ -52,8 +52,9 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
   const preferred = near === undefined ? [] : nearReaders(table.shards, near, canBeQueried);
   const whole = new ShardsByNode();
   const scattered = { first: new ShardsByNode(), others: new ShardsByNode() };
-  const past = new ShardsByNode();
-  const present = new ShardsByNode();
+  const absences = [true, false].flatMap((isSettled) =>
+    [false, true].map((isMereDoubt) => ({ isSettled, isMereDoubt, shards: new ShardsByNode() })),
+  );
   const unaware = new ShardsByNode();
   table.shards.forEach((entry, shard) => {
     const isAsked = (node: string): boolean =>
@@ -64,8 +65,14 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     const { readers, missing: gone } = readersOf(entry, isLive, sure ?? preferred[shard]);
     const others = unlisted.filter((node) => !readers.includes(node) && !gone.includes(node));
     const living = [...readers, ...others.filter((node) => live.has(node))];
-    for (const node of [...gone, ...others])
-      if (!live.has(node)) (isSettled(shard, node) ? past : present).add(node, shard);
+    for (const node of [...gone, ...others]) {
+      if (live.has(node)) continue;
+      const isMereDoubt = others.includes(node) || entry.wereInSync?.includes(node) === true;
+      const isPast = isSettled(shard, node);
+      absences
+        .find((one) => one.isSettled === isPast && one.isMereDoubt === isMereDoubt)
+        ?.shards.add(node, shard);
+    }
     // A node without a quorum does not learn that it is a shard's only replica now, so nobody scrapes the shard.
     const isMoving = entry.replicas.length === 1 && entry.holders.length > 0;
     if (isCommitted && isMoving && unlisted.includes(entry.owner) && live.has(entry.owner))
@@ -76,9 +83,12 @@ export function assignmentOf(table: ShardTable, members: ReadableMembers): Assig
     for (const holder of more) scattered.others.add(holder, shard);
   });
   const missing: UnreachableShards[] = [
-    ...past.list().map((at) => ({ ...at, isSettled: true })),
-    ...present.list().map((at) => ({ ...at, isSettled: false })),
-    ...unaware.list().map((at) => ({ ...at, isSettled: false, reason: 'is cut off from the leader' })),
+    ...absences.flatMap(({ shards, isSettled, isMereDoubt }) =>
+      shards.list().map((at) => ({ ...at, isSettled, ...(isMereDoubt && { isMereDoubt }) })),
+    ),
+    ...unaware
+      .list()
+      .map((at) => ({ ...at, isSettled: false, isMereDoubt: true, reason: 'is cut off from the leader' })),
   ];
   const byId = (a: ShardsAt, b: ShardsAt): number => (a.nodeId < b.nodeId ? -1 : 1);
   const inTurn = [...scattered.first.list(), ...scattered.others.list().sort(byId)];

@@ -61,7 +61,7 @@ export function oldResults(node: TestNode): Promise<string[]> {
   return Promise.all(
     oldReads.map(async (path) => {
       const { data, warnings } = await json<{ data: unknown; warnings?: string[] }>(
-        `${node.url}/api/v1/${path}`,
+        `${node.url}/api/v1/${path}&partial_response=true`,
       );
       return warnings?.filter(isIncomplete).join('\n') || hash('sha256', JSON.stringify(data));
     }),

@@ -44,7 +44,7 @@ async function scrapes(url: string, atSeconds: number): Promise<number | undefin
   return Number(response.data.result[0]?.value[1] ?? 0);
 }
 
-/** A client that refuses partial results gets an error. */
+/** The survivor has every shard, so only a client that refuses all doubt gets an error. */
 async function allOrNothing(url: string): Promise<void> {
   for (const path of [
     'query?query=up',
@@ -55,7 +55,11 @@ async function allOrNothing(url: string): Promise<void> {
   ]) {
     const statusOf = async (wish: string): Promise<number> =>
       (await fetch(`${url}/api/v1/${path}&partial_response=${wish}`)).status;
-    assert.deepEqual(await Promise.all(['true', 'false', 'never'].map(statusOf)), [200, 503, 400], path);
+    assert.deepEqual(
+      await Promise.all(['', 'true', 'false', 'never'].map(statusOf)),
+      [200, 200, 503, 400],
+      path,
+    );
   }
 }
 

@@ -170,7 +170,7 @@ test("a node notifies with the template files, and admits Grafana's token as a v
         uid: 'eu-metrics',
         isDefault: false,
         basicAuth: true,
-        jsonData: { timeInterval: '30s' },
+        jsonData: { timeInterval: '30s', customQueryParameters: 'partial_response=true' },
       },
       { name: 'EU metrics alerts', uid: 'eu-metrics-alerts', type: 'alertmanager', basicAuth: true },
     ],

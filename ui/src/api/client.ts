@@ -90,6 +90,12 @@ function errorMessage(text: string): string {
   }
 }
 
+/** The UI shows warnings, so it takes a result that lacks unreachable data. */
+const withPartial = (endpoint: string, params: Params): URLSearchParams =>
+  encodeParams(
+    /^(query|series|label|explore\/)/.test(endpoint) ? { partial_response: 'true', ...params } : params,
+  );
+
 /** Only a backstop: the server enforces --query.timeout. */
 const queryTimeoutMs = 30 * 60_000;
 
@@ -99,7 +105,7 @@ export function post<T>(
   signal?: AbortSignal,
   headers?: Record<string, string>,
 ): Promise<Envelope<T>> {
-  const init = { method: 'POST', body: encodeParams(params), signal, headers };
+  const init = { method: 'POST', body: withPartial(endpoint, params), signal, headers };
   return request(`api/v1/${endpoint}`, init, endpoint.startsWith('query') ? queryTimeoutMs : undefined);
 }
 
@@ -119,12 +125,17 @@ export const ownerHeaders = ({ tenant, team }: Owner): Record<string, string> =>
 
 /** A request that may take as long as a query. */
 export function postAs<T>(tenant: string | undefined, endpoint: string, params: Params, signal: AbortSignal) {
-  const init = { method: 'POST', body: encodeParams(params), headers: tenantHeaders(tenant), signal };
+  const init = {
+    method: 'POST',
+    body: withPartial(endpoint, params),
+    headers: tenantHeaders(tenant),
+    signal,
+  };
   return request<Envelope<T>>(`api/v1/${endpoint}`, init, queryTimeoutMs);
 }
 
 export function get<T>(endpoint: string, params: Params, signal?: AbortSignal): Promise<Envelope<T>> {
-  return request(`api/v1/${endpoint}?${encodeParams(params)}`, { signal });
+  return request(`api/v1/${endpoint}?${withPartial(endpoint, params)}`, { signal });
 }
 
 export function postJson<T>(path: string, body: object, headers: Record<string, string> = {}): Promise<T> {

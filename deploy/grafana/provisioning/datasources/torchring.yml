@@ -11,6 +11,8 @@ datasources:
       prometheusVersion: 3.14.0
       # $__rate_interval is at least four times this. Keep it at the longest scrape_interval.
       timeInterval: 15s
+      # While data is unreachable, panels show the rest with a warning. Remove this if Grafana evaluates alert rules.
+      customQueryParameters: partial_response=true
   - name: Torchring alerts
     uid: torchring-alerts
     type: alertmanager

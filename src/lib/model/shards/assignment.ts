@@ -14,6 +14,8 @@ export interface UnreachableShards extends ShardsAt {
    * can be evaluated.
    */
   readonly isSettled: boolean;
+  /** A reachable replica has all that the cluster is known to have stored in the shards. */
+  readonly isMereDoubt?: boolean;
 }
 
 export interface Assignment {
@@ -29,6 +31,8 @@ export interface Assignment {
   readonly missing: readonly UnreachableShards[];
   /** There is no quorum: other nodes may use a newer table and store data that this one does not list. */
   readonly lacksQuorum?: boolean;
+  /** Set with `lacksQuorum` if other nodes may have one: the voters that are known to be unreachable. */
+  readonly otherQuorum?: readonly string[] | undefined;
   /** Chosen to involve few nodes in a small query. Other replicas may be able to read what these cannot. */
   readonly isNear?: boolean;
 }

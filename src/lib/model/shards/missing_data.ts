@@ -9,6 +9,12 @@ export interface UnevenRetention {
   readonly refillMark?: string;
 }
 
+/**
+ * Whether an incomplete result is returned with warnings instead of failing. `unlessUnreachable` allows known gaps and
+ * doubts, which no retry would end, but not data that is only out of reach.
+ */
+export type PartialResponse = boolean | 'unlessUnreachable';
+
 /** Why a node's part of a result is incomplete. */
 export interface ShardFault {
   /**

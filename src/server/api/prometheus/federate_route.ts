@@ -9,13 +9,16 @@ import { Params } from '../params.ts';
 import { plainError } from '../refusals.ts';
 import type { RemoteBackend } from '../remote_backend.ts';
 import { clientSignal } from '../respond.ts';
+import { partialResponseOf } from './query_routes.ts';
 
 /** GET /federate?match[]=SELECTOR: 400 for a selector that can't be read, else the samples as the client accepts them. */
 export function registerFederateRoute(app: FastifyInstance, backend: RemoteBackend): void {
   app.get('/federate', queuedAs('federations', needs.viewer), async (request, reply) => {
     const params = Params.of(request);
+    let partial: ReturnType<typeof partialResponseOf>;
     try {
       params.checkForm();
+      partial = partialResponseOf(params);
     } catch (error) {
       if (error instanceof ApiError) return plainError(reply, 400, error.message);
       throw error;
@@ -23,7 +26,7 @@ export function registerFederateRoute(app: FastifyInstance, backend: RemoteBacke
     const response = await backend.federate(
       params.all('match[]'),
       request.headers.accept ?? '',
-      permitOf(request),
+      { ...permitOf(request), ...partial },
       clientSignal(request, reply),
     );
     if (response.status !== 200) return plainError(reply, response.status, response.message);

@@ -39,7 +39,7 @@ const metric = optional('metric', 'Only this metric name.');
 const scrapePool = optional('scrapePool', 'The name of a scrape job.');
 const partial = optional(
   'partial_response',
-  'With false, an incomplete result gives 503 instead of a warning.',
+  'With true, unreachable data gives a warning instead of 503. With false, a known gap gives 503 too.',
   flag,
 );
 const lookup = [start, end, limit, partial];
