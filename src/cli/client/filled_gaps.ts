@@ -9,7 +9,6 @@ export async function reportFilled(
   { fromMs, toMs, metric, labels = [], keepsDoubts }: FilledRange,
   warn: (text: string) => void,
 ): Promise<void> {
-  if (client.info.listsGaps !== true) return;
   const range = { start: `${Math.max(0, fromMs) / 1000}`, end: `${toMs / 1000}` };
   const query = new URLSearchParams({ ...range, ...(metric !== undefined && { metric }) });
   for (const label of labels) query.append('label', label);

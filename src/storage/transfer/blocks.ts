@@ -55,7 +55,7 @@ export function blockLengthMaxMs(
   endMs: number,
 ): number {
   const ageMs = nowMs - endMs;
-  if (ruleAgesMs === undefined || ageMs < blockRangeMs) return compactedBlockRangeMs;
+  if (ageMs < blockRangeMs) return compactedBlockRangeMs;
   const pendingMs = ruleAgesMs.filter((ruleMs) => ageMs < ruleMs);
   return lengthForAge(Math.min(...pendingMs, retentionMs || Infinity, retentionBytes > 0 ? ageMs : Infinity));
 }

@@ -13,6 +13,7 @@ import type { ClusterApi } from './cluster_api.ts';
 import type { BackedUpState, StateItem } from './cluster_state.ts';
 import { halvesOf, joinRanges, joinSeries, joinUsage, type ShardAt } from './halves.ts';
 import {
+  abilities,
   type ClusterInfo,
   type Doubts,
   decodeMessage,
@@ -38,7 +39,14 @@ async function call<R extends Request>(
 ): Promise<Message<Responses[R['type']]>> {
   const path = '/api/v1/admin/transfer';
   const headers = { 'content-type': 'application/octet-stream' };
-  return decodeMessage(await api.call({ method: 'POST', path, headers, body: encodeMessage(request, body) }));
+  return decodeMessage(
+    await api.call({
+      method: 'POST',
+      path,
+      headers,
+      body: encodeMessage({ ...abilities, ...request }, body),
+    }),
+  );
 }
 
 const isSplit = (header: object): header is SplitResponse => 'splitInto' in header;
@@ -69,7 +77,7 @@ export class TransferClient {
   }
 
   static async open(api: ClusterApi): Promise<TransferClient> {
-    return new TransferClient(api, (await call(api, { type: 'info', knowsSplits: true })).header);
+    return new TransferClient(api, (await call(api, { type: 'info' })).header);
   }
 
   /** As of the start, or of the last change of the placement rules. */
@@ -88,7 +96,7 @@ export class TransferClient {
 
   /** The time on the cluster's clock. */
   async presentMs(): Promise<number> {
-    return (await call(this.#api, { type: 'info', knowsSplits: true })).header.nowMs;
+    return (await call(this.#api, { type: 'info' })).header.nowMs;
   }
 
   shardOf(labels: Labels): number {
@@ -116,7 +124,7 @@ export class TransferClient {
   }
 
   async #refreshPlacement(): Promise<void> {
-    const { header: info } = await call(this.#api, { type: 'info', knowsSplits: true });
+    const { header: info } = await call(this.#api, { type: 'info' });
     if (
       (info.placement?.since ?? 0) <= (this.#info.placement?.since ?? 0) &&
       info.shards <= this.#presentShards
@@ -192,9 +200,8 @@ export class TransferClient {
     shards = this.#info.shards,
     ...selection
   }: Cursor): AsyncGenerator<Uint8Array | [Cursor, Cursor]> {
-    const { format = '0.5' } = this.#info;
     do {
-      const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after, format });
+      const { header, body } = await call(this.#api, { ...selection, type: 'read', shards, after });
       if (isSplit(header)) {
         const [a, b] = halvesOf({ shard: selection.shard, shards });
         return yield (await Promise.all(
@@ -234,12 +241,7 @@ export class TransferClient {
 
   /** Encodes the series as a replica encodes one of its `ranges`. Undefined without samples. */
   encode({ fromMs, toMs }: TimeRange, series: AsyncIterable<SeriesColumns>): Promise<Uint8Array | undefined> {
-    return encodeBlock(
-      { startMs: fromMs, lengthMs: toMs + 1 - fromMs },
-      series,
-      this.#pausing,
-      this.#info.format ?? '0.5',
-    );
+    return encodeBlock({ startMs: fromMs, lengthMs: toMs + 1 - fromMs }, series, this.#pausing);
   }
 
   /** Counts the samples on a replica, in a range of any length. */
@@ -257,7 +259,7 @@ export class TransferClient {
     const ranges = (await this.ranges(shard, { fromMs, toMs })).filter(
       (range) => Math.max(range.fromMs, fromMs) <= Math.min(range.toMs, toMs),
     );
-    if (ranges.length > 1 && this.#info.ruleAgesMs !== undefined) {
+    if (ranges.length > 1) {
       const { samples, isTooLong } = await count(ranges[0] as StoredRange, ranges.at(-1) as StoredRange);
       if (!isTooLong) return { samples };
     }
@@ -269,7 +271,6 @@ export class TransferClient {
   /** What the rules would remove from the shard, or downsample. */
   async usage(shard: number, rules: HistoryRules): Promise<Responses['usage']> {
     const { nodeRetentionMs } = this.#info;
-    if (nodeRetentionMs === undefined) throw new Error('the cluster must run release 0.3.0 or later');
     return (
       await this.#ofHalves(shard, (at) => call(this.#api, { type: 'usage', ...at, rules, nodeRetentionMs }))
     ).reduce(joinUsage);

@@ -43,7 +43,7 @@ export interface BackedUpState extends Documents {
   /** As they are stored; only the cluster reads them. */
   readonly silences: readonly object[];
   readonly pushedGroups: readonly PushedGroup[];
-  /** The gaps in which the backup may lack samples. Absent before release 0.8.0. */
+  /** The gaps in which the backup may lack samples. A backup may lack this field. */
   readonly doubts?: readonly KnownGap[];
 }
 

@@ -19,7 +19,7 @@ async function coordinate(request: object, responses: Record<string, object>) {
       return encodeMessage(responses[node] ?? { added: 0 });
     },
   } as unknown as CoordinatorDeps;
-  const response = await coordinateTransfer(encodeMessage({ shard: 0, ...request }), deps);
+  const response = await coordinateTransfer(encodeMessage({ shard: 0, shards: 1, ...request }), deps);
   return { calls: calls.join(', '), response: decodeMessage(response).header };
 }
 
@@ -58,6 +58,12 @@ test('reads go to the in-sync replica with the longest history', async () => {
 });
 
 test('a malformed request is refused', async () => {
-  for (const request of [{ ...write, shard: 1 }, { ...write, mode: 'x' }, { type: 'read' }, { type: 'x' }])
+  for (const request of [
+    { ...write, shard: 1 },
+    { ...write, mode: 'x' },
+    { ...write, shards: undefined },
+    { type: 'read' },
+    { type: 'x' },
+  ])
     await assert.rejects(coordinate(request, {}), { code: 'bad_data' });
 });

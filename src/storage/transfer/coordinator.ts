@@ -3,8 +3,8 @@
 import type { ClusterParts, ShardEntry, ShardTable } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import type { StateKeeper } from './cluster_state.ts';
-import { placementForOlderClient, respondToOlderClient } from './compat/older_clients.ts';
 import {
+  abilities,
   type ClusterInfo,
   type ClusterRequest,
   decodeMessage,
@@ -33,15 +33,9 @@ export interface CoordinatorDeps {
 export async function coordinateTransfer(bytes: Uint8Array, deps: CoordinatorDeps): Promise<Uint8Array> {
   const table = deps.cluster.shards.table();
   if (table === undefined || table.version === 0) throw unavailable('the node has no shard table yet');
-  return coordinate(bytes, table, deps);
-}
-
-async function coordinate(bytes: Uint8Array, table: ShardTable, deps: CoordinatorDeps): Promise<Uint8Array> {
   const { cluster } = deps;
   const { header: request, body } = decodeRequest(bytes, table.shards.length);
   if (isForCluster(request)) return encodeMessage(await respondForCluster(request, table, deps));
-  if (request.shards === undefined)
-    return respondToOlderClient(request, table, (one) => coordinate(encodeMessage(one, body), table, deps));
   const split = splitResponse(request, table);
   if (split !== undefined) return split;
   const { owner, inSync } = table.shards[request.shard] as ShardEntry;
@@ -80,8 +74,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   const { cluster, clock, state } = deps;
   if (request.type === 'restoreState') return state.restore(request.item);
   if (request.type === 'state') return state.read();
-  const { shards } = table;
-  const placement = request.knowsSplits ? table.placement : placementForOlderClient(table);
+  const { shards, placement } = table;
   const ofNodes = Map.groupBy(
     shards.flatMap(({ replicas }) => replicas),
     (node) => node,
@@ -91,8 +84,7 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
     shards: shards.length,
     placement,
     ...deps.retention(),
-    listsGaps: true,
-    format: '0.6',
+    ...abilities,
     bytesShare: Math.max(0, ...Array.from(ofNodes, ({ length }) => length)) / shards.length,
     nowMs: Math.floor(clock.nowMs()),
   } satisfies ClusterInfo;

@@ -3,9 +3,9 @@
  * envelope: a version byte, a JSON header and a binary body, which is a portable block or empty.
  */
 
-import { firstShardCount, type ShardTable } from '../../cluster/index.ts';
+import type { ShardTable } from '../../cluster/index.ts';
 import { ByteReader, ByteWriter, CodedError, errorText } from '../../lib/base/index.ts';
-import type { DataFormat, HistoryRules, KnownGap } from '../../lib/model/index.ts';
+import type { HistoryRules, KnownGap } from '../../lib/model/index.ts';
 import type { Usage } from '../tsdb/index.ts';
 import type { BackedUpState, StateItem, StateKeeper } from './cluster_state.ts';
 
@@ -18,24 +18,20 @@ export const requestDeadlineMs = 120_000;
 
 const protocolVersion = 1;
 
+/** Requests and `ClusterInfo` carry these fields, without which the previous release assumes a much older peer. */
+export const abilities = { knowsSplits: true, listsGaps: true, format: '0.6' } as const;
+
 export interface ClusterInfo {
   readonly clusterId: string;
   readonly shards: number;
   readonly placement?: ShardTable['placement'];
   /** The longest time for which the called node keeps any series; 0: no limit. */
   readonly retentionMs: number;
-  /** For series that match no entry of the policy. Absent before release 0.3.0. */
-  readonly nodeRetentionMs?: number;
+  /** For series that match no entry of the policy. */
+  readonly nodeRetentionMs: number;
   readonly retentionBytes: number;
-  /**
-   * The ages at which samples are deleted or downsampled. Present from release 0.4.0, in which a write or a count may span
-   * several days.
-   */
-  readonly ruleAgesMs?: readonly number[];
-  /** Present from release 0.5.0. */
-  readonly listsGaps?: true;
-  /** What every node can read. Absent before release 0.6.0. */
-  readonly format?: DataFormat;
+  /** The ages at which samples are deleted or downsampled. */
+  readonly ruleAgesMs: readonly number[];
   /** The share of the shards that the fullest node stores. */
   readonly bytesShare: number;
   readonly nowMs: number;
@@ -61,8 +57,8 @@ export interface StoredRange extends TimeRange {
   readonly replica: string;
 }
 
-/** `shards` is the number of shards that the client assumes. Clients before release 0.4.0 do not send it. */
-export type ShardRequest = { readonly shards?: number } & ShardOperation;
+/** `shards` is the number of shards that the client assumes. */
+export type ShardRequest = { readonly shards: number } & ShardOperation;
 
 /** The response to any request for a shard when the cluster has been split since. */
 export interface SplitResponse {
@@ -80,11 +76,10 @@ type ShardOperation =
       readonly rules: HistoryRules;
       readonly nodeRetentionMs: number;
     }
-  /** `after`: the `next` of the previous response. `format`: what the client reads, by default '0.5'. */
+  /** `after`: the `next` of the previous response. */
   | ({
       readonly type: 'read';
       readonly after?: readonly string[] | undefined;
-      readonly format?: DataFormat;
     } & Selection)
   | {
       readonly type: 'write';
@@ -97,8 +92,7 @@ type ShardOperation =
 
 /** The called node responds to these itself. */
 export type ClusterRequest =
-  /** Clients before release 0.4.0 do not send `knowsSplits`. */
-  | { readonly type: 'info'; readonly knowsSplits?: true }
+  | { readonly type: 'info' }
   | { readonly type: 'state' }
   | { readonly type: 'restoreState'; readonly item: StateItem };
 
@@ -126,7 +120,7 @@ export interface EntryUsage extends Usage {
   readonly applies: boolean;
 }
 
-/** Absent if there is none, and before release 0.8.0. */
+/** The field is absent if there is none. */
 export interface Doubts {
   readonly doubts?: readonly KnownGap[];
 }
@@ -135,7 +129,7 @@ export interface Responses {
   readonly info: ClusterInfo;
   readonly state: BackedUpState;
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
-  /** `heldSinceMs`: samples of redundant senders from then on are not stored yet. Absent before release 0.6.0. */
+  /** `heldSinceMs`: samples of redundant senders from then on are not stored yet. */
   readonly ranges: Doubts & { readonly ranges: readonly StoredRange[]; readonly heldSinceMs?: number };
   /** `isTooLong`, also of a write: nothing was done, and the request has to be repeated day by day. */
   readonly count: { readonly samples: number; readonly isTooLong?: boolean };
@@ -191,12 +185,9 @@ export function decodeRequest(bytes: Uint8Array, shards: number): Message<Reques
   const message = decodeMessage<Request | null>(bytes);
   const { header, body } = message;
   if (header !== null && isForCluster(header)) return { header, body };
-  if (header === null || !hasValidFields(header)) throw badRequest('invalid transfer request');
-  if (
-    !Number.isInteger(header.shard) ||
-    header.shard < 0 ||
-    header.shard >= Math.max(shards, header.shards ?? 0)
-  )
+  if (header === null || !Number.isInteger(header.shards) || !hasValidFields(header))
+    throw badRequest('invalid transfer request; use the same release as the cluster');
+  if (!Number.isInteger(header.shard) || header.shard < 0 || header.shard >= Math.max(shards, header.shards))
     throw badRequest(`invalid shard ${header.shard}: the cluster has ${shards} shards`);
   return { header, body };
 }
@@ -235,7 +226,7 @@ export const transferRequestType = (bytes: Uint8Array): Request['type'] =>
 
 /** Undefined if the request's shard means the same in this table. Throws CodedError. */
 export function splitResponse(request: ShardRequest, table: ShardTable): Uint8Array<ArrayBuffer> | undefined {
-  const [shards, splitInto] = [request.shards ?? firstShardCount(table), table.shards.length];
+  const [shards, splitInto] = [request.shards, table.shards.length];
   if (shards === splitInto) return undefined;
   if (shards > splitInto) throw unavailable('the node has not split its shards yet');
   return encodeMessage({ splitInto } satisfies SplitResponse);

@@ -34,7 +34,7 @@ export interface WriterOptions {
   readonly isCheckOnly?: boolean;
 }
 
-export interface WriteTarget extends Pick<ClusterInfo, 'nowMs' | 'retentionMs' | 'format'> {
+export interface WriteTarget extends Pick<ClusterInfo, 'nowMs' | 'retentionMs'> {
   readonly shardOf: (labels: Labels) => number;
   /** After a misplaced block, `shardOf` goes by the cluster's present rules. */
   readonly send: (shard: number, block: Uint8Array) => Promise<Responses['write']>;
@@ -87,14 +87,13 @@ export class SeriesWriter {
     if (this.#misplaced.length > 0) await this.#addMisplaced();
   }
 
-  /** Adds a block from `TransferClient.blocks`. It is sent unchanged if all of it fits the retention, `shard` and the cluster version. */
+  /** Adds a block from `TransferClient.blocks`. It is sent unchanged if all of it fits the retention and `shard`. */
   async addBlock(bytes: Uint8Array, shard: number | undefined): Promise<void> {
     const block = new PortableBlock(bytes);
     const { startMs, lengthMs, minTimeMs, maxTimeMs } = block.header;
     const isKept = minTimeMs >= this.#oldestMs && maxTimeMs <= this.#newestMs;
     const fits = bytes.length <= blockBytesMax && lengthMs <= spanAt(startMs, this.#target.nowMs).lengthMs;
-    const isReadable = block.format <= (this.#target.format ?? '0.5');
-    if (shard !== undefined && isKept && fits && isReadable) await this.#send(shard, bytes);
+    if (shard !== undefined && isKept && fits) await this.#send(shard, bytes);
     else this.#misplaced.push(block);
     await this.#addMisplaced();
   }
@@ -182,7 +181,7 @@ export class SeriesWriter {
       (left, { timestamps }) => left - timestamps.length,
       pending.samples,
     );
-    const block = await encodeBlock(pending, series, this.#pausing, this.#target.format ?? '0.5');
+    const block = await encodeBlock(pending, series, this.#pausing);
     if (block !== undefined) await this.#send(pending.shard, block);
   }
 

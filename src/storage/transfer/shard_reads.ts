@@ -232,11 +232,6 @@ async function readBlock(
       return;
     }
   }
-  const block = await encodeBlock(
-    spanOf(request),
-    untilFull(),
-    pausing,
-    request.format === '0.6' ? '0.6' : '0.5',
-  );
+  const block = await encodeBlock(spanOf(request), untilFull(), pausing);
   return { header: { next }, body: block };
 }

@@ -5,7 +5,6 @@ import * as fc from 'fast-check';
 import { ByteReader, ByteWriter } from '../../lib/base/index.ts';
 import {
   compactInPlace,
-  type DataFormat,
   FloatHistogram,
   HistogramColumn,
   Labels,
@@ -39,8 +38,8 @@ async function check(
   await fc.assert(property, { numRuns, endOnFailure: true });
 }
 
-function pageOf(histograms: HistogramColumn | undefined, length: number, format: DataFormat): Uint8Array {
-  const builder = new PageBuilder(undefined, undefined, format);
+function pageOf(histograms: HistogramColumn | undefined, length: number): Uint8Array {
+  const builder = new PageBuilder();
   builder.add(0, { times: timesOf(length), values: new Float64Array(length), histograms }, 0, length);
   return builder.finish();
 }
@@ -67,7 +66,7 @@ test('a WAL record returns every field of its histograms, in both formats', asyn
 
 test('a page returns any range of its histograms, with or without buckets', async () =>
   await check(1200, 6, (samples, from, to) => {
-    const page = openPage(pageOf(HistogramColumn.of(samples), samples.length, '0.6'));
+    const page = openPage(pageOf(HistogramColumn.of(samples), samples.length));
     for (const skipsBuckets of [false, true])
       assertSamples(
         page.histograms(0, { from, to, skipsBuckets })?.slice(from, to),
@@ -98,7 +97,7 @@ test('the head returns any range of its histograms, across a snapshot and a flus
     for (const [k, column] of read.entries()) assertSamples(column, samples.slice(from, to), k === 1);
   }));
 
-test('equal histograms give equal digests and pages, whether they come from the head or from a page of either format', async () =>
+test('equal histograms give equal digests and pages, whether they come from the head or from a page', async () =>
   await check(200, 20, (samples) => {
     const { length: count } = samples;
     const [given, packed, times] = [
@@ -108,8 +107,7 @@ test('equal histograms give equal digests and pages, whether they come from the 
     ];
     const head = new HistogramSamples(count);
     for (let i = 0; i < count; i++) if (packed.has(i)) head.append(times[i] as number, packed, i);
-    const [old, present] = [pageOf(given, count, '0.5'), pageOf(given, count, '0.6')];
-    assert.equal(old[versionAt], 2);
+    const present = pageOf(given, count);
     const digestsOf = (histograms: HistogramColumn | undefined): Digests => {
       const digests: Digests = new Map();
       addBySlice(digests, {
@@ -121,13 +119,9 @@ test('equal histograms give equal digests and pages, whether they come from the 
       });
       return digests;
     };
-    for (const read of [
-      openPage(old).histograms(0),
-      openPage(present).histograms(0),
-      head.read(times, count),
-    ]) {
+    for (const read of [openPage(present).histograms(0), head.read(times, count)]) {
       assert.deepEqual(digestsOf(read), digestsOf(given));
-      assert.deepEqual(pageOf(read, count, '0.6'), present);
+      assert.deepEqual(pageOf(read, count), present);
     }
   }));
 
@@ -135,12 +129,12 @@ test('a histogram whose spans contradict its buckets leaves its page readable', 
   const positiveBuckets = Float64Array.of(1, 2);
   const odd = new FloatHistogram({ positiveSpans: [{ offset: 1, length: 5 }], positiveBuckets });
   const kept = new FloatHistogram({ positiveSpans: [{ offset: 1, length: 2 }], positiveBuckets });
-  assertSamples(openPage(pageOf(HistogramColumn.of([odd, kept]), 2, '0.6')).histograms(0), [kept, kept]);
+  assertSamples(openPage(pageOf(HistogramColumn.of([odd, kept]), 2)).histograms(0), [kept, kept]);
 });
 
 test('looking for a reset ends even if the zero threshold is NaN', () => {
   const odd = new FloatHistogram({ zeroThreshold: Number.NaN });
-  assertSamples(openPage(pageOf(HistogramColumn.of([odd, odd]), 2, '0.6')).histograms(0), [odd, odd]);
+  assertSamples(openPage(pageOf(HistogramColumn.of([odd, odd]), 2)).histograms(0), [odd, odd]);
 });
 
 test('a scraped histogram loses exactly its empty buckets', async () =>
@@ -149,7 +143,7 @@ test('a scraped histogram loses exactly its empty buckets', async () =>
       if (one?.isStale === false) assert.equal(exactText(one.compact()), exactText(compactInPlace(one)));
   }));
 
-test('the histograms of a record, a page and a head snapshot of release 0.6.0 stay readable', () => {
+test('the histograms of a record, a page and a head snapshot of release 0.6.0, and of a page of 0.5.0, stay readable', () => {
   const file = readFileSync(new URL('testdata/histograms-0.6.json', import.meta.url), 'utf8');
   const stored = JSON.parse(file) as Record<'record' | 'page' | 'head', string> & { samples: string[] };
   const count = stored.samples.length;
@@ -159,7 +153,14 @@ test('the histograms of a record, a page and a head snapshot of release 0.6.0 st
     timesOf(count),
     count,
   );
-  for (const read of [record, page, head])
+  const oldPage = Buffer.from(
+    readFileSync(new URL('testdata/page-0.5.base64', import.meta.url), 'utf8'),
+    'base64',
+  );
+  assert.equal(oldPage[versionAt], 2);
+  const whole = openPage(oldPage).histograms(0);
+  assert.deepEqual(pageOf(whole, count), pageOf(page, count));
+  for (const read of [record, page, head, whole])
     assert.deepEqual(
       read?.toArray().map((one) => one?.toNotation() ?? 'float'),
       stored.samples,

@@ -1,4 +1,4 @@
-/** Native histograms beside nodes of the last release, and in a backup by the command of 0.5.0, which cannot read them as columns. */
+/** Native histograms beside nodes of the last release, and in the backups of both releases' commands. */
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import {
   periods,
   readHistograms,
 } from './histogram_fixture.ts';
-import { installRelease, releaseBeforeColumns } from './release.ts';
+import { installRelease } from './release.ts';
 
 const program = installRelease();
 const flags = ['--cluster.shards=4', '--storage.tsdb.retention.time=100y', '--web.enable-admin-api'];
@@ -43,7 +43,7 @@ test('the last release reads the histograms that a held node has restored, flush
   const upgraded = await nodes.start({ name: 'upgraded', flags });
   await upgraded.ready();
   await send(upgraded, periods.bucket);
-  await runCommand(installRelease(releaseBeforeColumns), upgraded, 'backup', oldBackup);
+  await runCommand(program, upgraded, 'backup', oldBackup);
   await send(upgraded, periods.compacted);
   await runCommand(currentProgram, upgraded, 'backup', newBackup);
   await send(upgraded, periods.flushed, periods.snapshot, periods.wal);

@@ -7,26 +7,14 @@ export const release = { version: '0.10.0', commit: 'fd23f3e44f0ca7f1fb25a79c510
 
 /** Its data still opens, but it cannot run beside this checkout. */
 export const refusedRelease = {
-  version: '0.8.0',
-  commit: 'bc2f210853791e7445a88193092fda62289e0c34',
+  version: '0.9.0',
+  commit: 'b5125216548b14c38299e13d0d3174194db6d08d',
 } as const;
 
 /** The second baseline of the release benchmark: it is faster than the last release under some loads. */
 export const fastOlderRelease = {
   version: '0.7.0',
   commit: '38724c46d5a090f8ab0fbbdd6493950ae9c0d534',
-} as const;
-
-/** The last release whose commands cannot read native histograms as columns. */
-export const releaseBeforeColumns = {
-  version: '0.5.0',
-  commit: 'fa5f9e5aa4eb7c85f536015868145ed493cad191',
-} as const;
-
-/** The last release whose commands know nothing of splits. */
-export const releaseBeforeSplits = {
-  version: '0.3.0',
-  commit: 'f4bc698e28d94449368b6733dc23719468c348df',
 } as const;
 
 const root = join(import.meta.dirname, '../../..');

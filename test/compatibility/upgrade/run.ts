@@ -7,13 +7,10 @@ import { currentProgram, type TestNode } from '../../harness/node.ts';
 import { write } from '../../stress/replication/client.ts';
 import { metricsOfTenant, runCommand } from './fixture.ts';
 import { checkCalls } from './mixed_calls.ts';
-import { testOlderCommands } from './older_commands.ts';
 import { installRelease, release } from './release.ts';
 import { type Name, names, UpgradingCluster, untilProblem } from './upgrading_cluster.ts';
 
 const program = installRelease();
-
-testOlderCommands(release);
 
 /** Only `voters` load the new policy and placement rules, so each of their votes has to count on all nodes. */
 async function agree(

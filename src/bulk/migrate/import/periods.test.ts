@@ -3,8 +3,7 @@ import { test } from 'node:test';
 import { periodsOf } from './periods.ts';
 import { dayMs, groupCount } from './source.ts';
 
-const oldCluster = { nowMs: 67.5 * dayMs, retentionMs: 0, retentionBytes: 0 };
-const cluster = { ...oldCluster, ruleAgesMs: [] as number[] };
+const cluster = { nowMs: 67.5 * dayMs, retentionMs: 0, retentionBytes: 0, ruleAgesMs: [] as number[] };
 
 /** The periods' lengths in days, oldest first, for days 20 to 67 with samples in one group. */
 function lengths(info: Parameters<typeof periodsOf>[1], samplesOn = (_: number) => 1): number[] {
@@ -25,8 +24,7 @@ test('small days are joined within the finished ranges of compaction', () => {
   );
 });
 
-test('retention, pending rules and the cluster version limit the length of a period', () => {
-  assert.equal(Math.max(...lengths(oldCluster)), 1);
+test('retention and pending rules limit the length of a period', () => {
   assert.equal(Math.max(...lengths({ ...cluster, retentionMs: 90 * dayMs })), 9);
   assert.equal(Math.max(...lengths({ ...cluster, retentionBytes: 1 })), 3);
   assert.deepEqual(lengths({ ...cluster, ruleAgesMs: [30 * dayMs] }).slice(0, 4), [7, 9, 3, 3]);

@@ -44,7 +44,7 @@ export function testScope(
       ...selection,
     },
     {
-      info: { retentionMs: 0, retentionBytes: 0, nowMs: Date.UTC(2100, 0), ...info },
+      info: { retentionMs: 0, retentionBytes: 0, ruleAgesMs: [], nowMs: Date.UTC(2100, 0), ...info },
       shardOf: (labels) => labels.hashMod(3),
     },
     new Findings(() => {}),

@@ -3,13 +3,7 @@
  * are stored once in a page, and once in a block where it shares them.
  */
 import { assert, ByteWriter } from '../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  type HistogramColumn,
-  type Points,
-  sliceSummaries,
-  writeWholeHistograms,
-} from '../../../lib/model/index.ts';
+import { type HistogramColumn, type Points, sliceSummaries } from '../../../lib/model/index.ts';
 import { encodeValues } from '../codec/values.ts';
 import { packFrame } from './frame.ts';
 import { encodeHistograms } from './histograms.ts';
@@ -47,7 +41,6 @@ const bodyScratch = new Uint8Array(256 * 1024);
 export class PageBuilder {
   readonly #shared: SharedTimes;
   readonly #encoder: TimesEncoder;
-  readonly #format: DataFormat;
   readonly #ordinals: number[] = [];
   readonly #samples: number[] = [];
   /** Offsets among the blocks, or references. */
@@ -63,12 +56,7 @@ export class PageBuilder {
   #version = pageVersion;
 
   /** Pages of one block have one `shared`, whose page is closed before each of theirs. */
-  constructor(
-    shared: SharedTimes = new SharedTimes(),
-    encoder: TimesEncoder = new TimesEncoder(),
-    format: DataFormat = '0.6',
-  ) {
-    this.#format = format;
+  constructor(shared: SharedTimes = new SharedTimes(), encoder: TimesEncoder = new TimesEncoder()) {
     this.#shared = shared;
     this.#encoder = encoder;
   }
@@ -152,11 +140,8 @@ export class PageBuilder {
     const own = histograms?.slice(from, to);
     if (own === undefined || own.isEmpty) return none;
     const at = this.#blocks.length;
-    if (this.#format === '0.5') writeWholeHistograms(this.#blocks, own.toArray());
-    else {
-      this.#version = histogramsVersion;
-      encodeHistograms(own, this.#blocks);
-    }
+    this.#version = histogramsVersion;
+    encodeHistograms(own, this.#blocks);
     return at;
   }
 

@@ -43,7 +43,13 @@ interface Setup extends StandInOptions {
 
 function warningsIn(scope: ReturnType<typeof testScope>): string {
   const source = { description: '', bytes: 0, parts: [], close() {} };
-  return warningsOf(source, scope, { ...scope.cluster, clusterId: '', shards: 3, bytesShare: 1 }).join();
+  return warningsOf(source, scope, {
+    ...scope.cluster,
+    clusterId: '',
+    nodeRetentionMs: 0,
+    shards: 3,
+    bytesShare: 1,
+  }).join();
 }
 
 /** Does not sort or deduplicate, except that it takes the periods oldest first. */

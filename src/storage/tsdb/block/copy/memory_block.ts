@@ -1,7 +1,6 @@
 /** Writes series as a block in memory, for another node or a backup. */
 
 import type { Pace } from '../../../../lib/base/index.ts';
-import type { DataFormat } from '../../../../lib/model/index.ts';
 import { Block } from '../block.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { BlockWriter, type FlushSeries } from '../format/block_writer.ts';
@@ -24,10 +23,9 @@ export async function copyOfSeries(
   { startMs, lengthMs, epoch }: Span,
   series: AsyncIterable<FlushSeries>,
   pace: Pace,
-  format?: DataFormat,
 ): Promise<BlockCopy | undefined> {
   const plan = { startMs, lengthMs, epoch, generation: 0, sequence: 0, skipsDigests: true };
-  const written = await new BlockWriter(plan, new MemoryContents(), pace, format).write(series);
+  const written = await new BlockWriter(plan, new MemoryContents(), pace).write(series);
   return written && copyOfBlock(blockIn(written));
 }
 

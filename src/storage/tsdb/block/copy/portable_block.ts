@@ -5,13 +5,7 @@
 
 import { crc32 } from 'node:zlib';
 import { ByteFormatError, ByteReader, ByteWriter, type Clock } from '../../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  pointsOf,
-  type SeriesColumns,
-  Summary,
-  summaryAt,
-} from '../../../../lib/model/index.ts';
+import { pointsOf, type SeriesColumns, Summary, summaryAt } from '../../../../lib/model/index.ts';
 import { damaged } from '../errors.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import type { FlushSeries } from '../format/block_writer.ts';
@@ -29,11 +23,10 @@ import { blockIn, copyOfSeries } from './memory_block.ts';
 
 /** "TRBK" */
 const magic = 0x4b425254;
-const versionAt = 4;
 const formatVersion = 1;
-/** Of a block with downsampled series, which earlier releases must refuse. */
+/** A block with downsampled series has this version. */
 const downsampledVersion = 2;
-/** Of a block with native histograms as columns, which releases before 0.6.0 must refuse. */
+/** A block with native histograms as columns has this version. */
 const histogramsVersion = 3;
 
 /** Whole two-hour ranges within one UTC day, or whole days within the range of one long block. */
@@ -55,17 +48,16 @@ export async function encodeBlock(
   { startMs, lengthMs }: BlockSpan,
   series: Series,
   { clock, breathe }: Pausing,
-  format: DataFormat = '0.6',
 ): Promise<Uint8Array<ArrayBuffer> | undefined> {
   const span = { startMs, lengthMs, epoch: importedEpoch };
   let hasColumns = false;
   async function* toFlush(): AsyncGenerator<FlushSeries> {
     for await (const one of series) {
-      hasColumns ||= format !== '0.5' && one.histograms?.isEmpty === false;
+      hasColumns ||= one.histograms?.isEmpty === false;
       yield { ...pointsOf(one), labels: one.labels, count: one.timestamps.length };
     }
   }
-  const copy = await copyOfSeries(span, toFlush(), storagePace(clock, breathe), format);
+  const copy = await copyOfSeries(span, toFlush(), storagePace(clock, breathe));
   if (copy === undefined) return undefined;
   const { head, pieces } = copy;
   const header = readHead(head);
@@ -91,14 +83,11 @@ export class PortableBlock {
   readonly header: BlockHeader;
   /** For `ShardStore.receiveBlock` and replication. */
   readonly copy: BlockCopy;
-  /** The oldest format in which it could have been written. */
-  readonly format: DataFormat;
 
   /** Shares the memory of `bytes`. Throws BlockError (`window_damaged`). */
   constructor(bytes: Uint8Array) {
     const [head = new Uint8Array(), ...pieces] = sectionsOf(bytes);
     this.header = readHead(head);
-    this.format = bytes[versionAt] === histogramsVersion ? '0.6' : '0.5';
     const { startMs, lengthMs, epoch, samples } = this.header;
     const [unitMs, rangeMs] = isLong(this.header)
       ? [compactedBlockRangeMs, longestBlockMs]

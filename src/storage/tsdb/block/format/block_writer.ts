@@ -1,13 +1,7 @@
 /** Encodes series as one block: pages as they fill, and then the index. */
 import { crc32 } from 'node:zlib';
 import { AssertionError, type Pace } from '../../../../lib/base/index.ts';
-import {
-  type DataFormat,
-  type HistogramColumn,
-  type Labels,
-  Summary,
-  summaryAt,
-} from '../../../../lib/model/index.ts';
+import { type HistogramColumn, type Labels, Summary, summaryAt } from '../../../../lib/model/index.ts';
 import { addBySlice, type Digests } from '../../digest.ts';
 import { PageBuilder } from '../../page/page_builder.ts';
 import { SharedTimes } from '../../page/shared_times.ts';
@@ -69,7 +63,6 @@ export class BlockWriter {
   readonly #plan: FlushPlan;
   readonly #sink: BlockSink;
   readonly #pace: Pace;
-  readonly #format: DataFormat;
   readonly #index: IndexBuilder;
   readonly #sharedTimes = new SharedTimes();
   readonly #timesEncoder = new TimesEncoder();
@@ -84,8 +77,7 @@ export class BlockWriter {
   #indexBytes = 0;
   #checksum = 0;
 
-  constructor(plan: FlushPlan, sink: BlockSink, pace: Pace, format: DataFormat = '0.6') {
-    this.#format = format;
+  constructor(plan: FlushPlan, sink: BlockSink, pace: Pace) {
     this.#plan = plan;
     this.#sink = sink;
     this.#pace = pace;
@@ -148,7 +140,7 @@ export class BlockWriter {
   #openPage(chunk: number): OpenPage {
     const at = isLong(this.#plan) ? chunk % openPagesOfLongBlock : 0;
     this.#pages[at] ??= {
-      builder: new PageBuilder(this.#sharedTimes, this.#timesEncoder, this.#format),
+      builder: new PageBuilder(this.#sharedTimes, this.#timesEncoder),
       firstOrdinal: -1,
       lastOrdinal: -1,
       minTimeMs: 0,

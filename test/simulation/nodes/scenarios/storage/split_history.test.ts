@@ -1,18 +1,11 @@
-/** Stored history across a split: pushdown, older clients, a forgotten split, and the work of idle or uneven stores. */
+/** Stored history across a split: pushdown, a forgotten split, and the work of idle or uneven stores. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, placementShard } from '../../../../../src/lib/model/index.ts';
 import { ExecuteKind } from '../../../../../src/query/distributed/index.ts';
 import { Executions } from '../../../../../src/query/serving/index.ts';
 import { retentionCall } from '../../../../../src/storage/shards/index.ts';
-import {
-  type ClusterInfo,
-  decodeMessage,
-  encodeMessage,
-  type Responses,
-} from '../../../../../src/storage/transfer/protocol.ts';
 import { Block } from '../../../../../src/storage/tsdb/block/block.ts';
-import { encodeBlock, PortableBlock } from '../../../../../src/storage/tsdb/index.ts';
 import { dayMs, sampledSeries } from '../../../../../src/storage/tsdb/testing/history_store.ts';
 import { RulesScene } from '../alerts/rules_scene.ts';
 
@@ -86,60 +79,6 @@ test('queries over all history stay pushed down after splits, also under a forme
     await writeAll(scene);
     await assertPushedDown('[9d] offset 1h', 24);
     await assertPushedDown('[2s]', 1);
-  }));
-
-test('a client before release 0.4.0 reads every sample once, and goes on writing, while the shards split', () =>
-  RulesScene.run({ ...shape, nodes: 2 }, async (scene) => {
-    const call = async <T>(request: object, body?: Uint8Array) =>
-      decodeMessage<T>(await scene.node.transfer(encodeMessage(request, body)));
-    const info = async () => (await call<ClusterInfo>({ type: 'info' })).header;
-    const readAll = async (
-      { shards }: ClusterInfo,
-      afterFirstPage?: () => Promise<void>,
-    ): Promise<number[]> => {
-      let [read, counted, pages] = [0, 0, 0];
-      for (let shard = 0; shard < shards; shard++)
-        for (const range of (await call<Responses['ranges']>({ type: 'ranges', shard })).header.ranges) {
-          let after: readonly string[] | undefined;
-          do {
-            const { header, body } = await call<Responses['read']>({ type: 'read', shard, ...range, after });
-            if (body.length > 0) read += new PortableBlock(body).header.samples;
-            if (pages++ === 0) await afterFirstPage?.();
-            after = header.next;
-          } while (after !== undefined);
-          counted += (await call<Responses['count']>({ type: 'count', shard, ...range })).header.samples;
-        }
-      return [read, counted];
-    };
-    await importDays(scene, 3);
-    const [first, samples] = [await info(), 48 * allLabels.length];
-    await split(scene);
-    const second = await info();
-    assert.deepEqual(await readAll(first, () => split(scene)), [samples, samples]);
-    const last = await info();
-    for (const known of [second, last]) assert.deepEqual(await readAll(known), [samples, samples]);
-    for (const text of ['x', '[]', '[{"shards":0}]', '[{"shards":8,"shard":8}]'])
-      await assert.rejects(call({ type: 'read', shard: 0, fromMs: 0, toMs: 1, after: [text] }), {
-        code: 'bad_data',
-      });
-
-    const startMs = dayStartMs(scene, 5);
-    const moved = allLabels.find((labels) => placementShard(Labels.fromRecord(labels), 8) >= 4) ?? {};
-    const series = sampledSeries(moved, startMs, startMs + 1, 1, () => 1);
-    const pausing = { clock: scene.cluster.world.clock, breathe: async () => undefined };
-    const block = await encodeBlock({ startMs, lengthMs: dayMs }, [series], pausing);
-    const write = async ({ shards, placement }: ClusterInfo) => {
-      const request = {
-        type: 'write',
-        mode: 'ifMissing',
-        shard: placementShard(series.labels, shards),
-        placedSince: placement?.since,
-      };
-      return (await call<Responses['write']>(request, block)).header;
-    };
-    assert.equal((await write(second)).isMisplaced, true);
-    assert.ok(Number(last.placement?.since) > Number(second.placement?.since));
-    assert.equal((await write(last)).added, 1);
   }));
 
 test('results stay exact when nodes return that made a forgotten split under other placement rules', () =>
