@@ -25,7 +25,7 @@ interface Deps {
 
 /** A period without a quorum. A voter counts as silent until its first probe has ended. */
 interface Period {
-  states: ReadonlyMap<string, NodeState>;
+  readonly states: Map<string, NodeState>;
   timer?: Timer;
 }
 
@@ -91,11 +91,10 @@ export class Minority {
 
   async #probe(period: Period): Promise<void> {
     const { clock, pool, addressOf } = this.#deps;
-    const probe = async (id: string): Promise<[string, NodeState]> => [
-      id,
-      await probeNode(pool, addressOf(id), probeDeadlineMs),
-    ];
-    period.states = new Map(await Promise.all(this.#others().map(probe)));
+    const probe = async (id: string): Promise<void> => {
+      period.states.set(id, await probeNode(pool, addressOf(id), probeDeadlineMs));
+    };
+    await Promise.all(this.#others().map(probe));
     if (period !== this.#period) return;
     period.timer = clock.after(probeIntervalMs, () => void this.#probe(period));
     for (const listener of this.#listeners) listener(this.#verdictOf(period));

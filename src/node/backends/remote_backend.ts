@@ -80,6 +80,8 @@ export interface RemoteBackendDeps {
   readonly config: () => Pick<PrometheusConfig, 'global' | 'otlp'> | undefined;
   /** A section of the policy in force. Throws CodedError `unavailable` while the policy is not known. */
   readonly policy?: <Name extends keyof Policy>(section: Name) => Policy[Name] | undefined;
+  /** Why no write may be acknowledged now, if so. */
+  readonly minorityRefusal?: () => string | undefined;
   readonly onUse?: (permit: Permit, counts: CallerCounts) => void;
   readonly readObserver?: EntranceObserver;
   readonly onRefusal?: OnRefusal;
@@ -195,11 +197,21 @@ export class NodeRemoteBackend implements RemoteBackend {
   ): Promise<WriteResponse> {
     const { writes, bodyBytesMax } = this.#deps.entrances;
     if (bytes > bodyBytesMax) return { status: 400, message: tooLargeText(bodyBytesMax), ...nothingWritten };
+    const early = this.#minorityRefusal();
+    if (early !== undefined) return early;
     const work = { source: sender.source, name: sender.name, cost: requestCost + bytes };
     const response = await unlessUnavailable(() =>
       writes.pass(work, sender.waitMaxMs, signal, () => this.#routing.run(sender.source, bytes, write)),
     );
-    return this.#counted(permit, response);
+    // The quorum may have been lost while the write waited for replicas.
+    return this.#minorityRefusal() ?? this.#counted(permit, response);
+  }
+
+  #minorityRefusal(): WriteResponse | undefined {
+    const message = this.#deps.minorityRefusal?.();
+    return message === undefined
+      ? undefined
+      : { status: 503, message, closesConnection: true, ...nothingWritten };
   }
 
   #counted(permit: Permit, response: RemoteWriteOutcome): WriteResponse {

@@ -2,6 +2,7 @@
 
 import { overloadReporter, refusalReporter } from '../../lib/base/index.ts';
 import { agreedSection } from '../../services/limits/index.ts';
+import { minorityWrites } from '../backends/minority_writes.ts';
 import { NodeRemoteBackend } from '../backends/remote_backend.ts';
 import type { NodeApi } from '../routes/node_api.ts';
 import type { NodeContext } from './context.ts';
@@ -13,6 +14,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
     workers,
     entrances: node.entrances,
     features,
+    minorityRefusal: minorityWrites(node),
     onUse: (permit, counts) => node.services()?.queries.usage.add(permit, counts),
     readObserver: overloadReporter('reads', node),
     onRefusal: refusalReporter({ clock, log, registry }),

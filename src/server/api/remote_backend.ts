@@ -7,6 +7,8 @@ export interface WriteResponse {
   readonly message?: string;
   /** The cause of the 503 is the load. */
   readonly isOverloaded?: true;
+  /** The sender should connect anew, which gives a load balancer the chance to choose another node. */
+  readonly closesConnection?: true;
   readonly samplesWritten: number;
   readonly histogramsWritten: number;
   readonly exemplarsWritten: number;

@@ -111,9 +111,10 @@ function noteWritten(reply: FastifyReply, written: Omit<WriteResponse, 'status' 
 /** `okStatus` is the protocol's status when everything is stored. */
 export function sendWriteResponse(
   reply: FastifyReply,
-  { status, message, isOverloaded }: WriteResponse,
+  { status, message, isOverloaded, closesConnection }: WriteResponse,
   okStatus: 200 | 204,
 ): FastifyReply {
+  if (closesConnection) reply.header('connection', 'close');
   if (isOverloaded) withRetryTime(reply);
   else if (status === 503) reply.header('retry-after', String(retryAfterSeconds));
   if (message !== undefined) return plainError(reply, status, message);
