@@ -95,7 +95,10 @@ export const alertLeaderMessages: PayloadCodec<AlertLeaderMessage> = jsonMessage
 ]);
 
 export interface AlertLeaderDeps
-  extends Pick<DispatcherOptions, 'perAlertnameLimit' | 'alertBytesMax' | 'retentionMs' | 'onRefusal'> {
+  extends Pick<
+    DispatcherOptions,
+    'perAlertnameLimit' | 'alertBytesMax' | 'retentionMs' | 'onRefusal' | 'onFault'
+  > {
   readonly restoreAlerts: () => readonly StoredAlert[];
   /** Resolves when the alerts are replicated. */
   readonly saveAlerts: (alerts: readonly StoredAlert[], removed: readonly string[]) => Promise<void>;

@@ -405,6 +405,33 @@ test("a failing receiver is an error only while it is the admin's", async (conte
   assert.equal(service.problems()[0]?.severity, 'warning');
 });
 
+test('an exception of the dispatcher is an error in the status until a reload, and alerts are still listed', async () => {
+  const world = new World();
+  const service = world.node('a');
+  const always = {
+    times: undefined,
+    weekdays: undefined,
+    daysOfMonth: undefined,
+    months: undefined,
+    years: undefined,
+  };
+  service.configure({
+    ...config,
+    receivers: [receiverConfig('r', [])],
+    route: { ...config.route, muteTimeIntervals: ['night'] },
+    timeIntervals: [{ name: 'night', timeIntervals: [{ ...always, location: 'Mars/Base' }] }],
+  });
+  world.elect('a');
+  await world.post(service);
+  await world.scheduler.runFor(40_000);
+  const [problem, ...more] = service.problems();
+  assert.deepEqual([problem?.code, problem?.severity, more], ['routing_failing', 'error', []]);
+  assert.match(problem?.message ?? '', /^Failed to evaluate the time interval "night".*Mars/);
+  assert.equal(await world.shown(service), 1);
+  service.configure({ ...config, receivers: [receiverConfig('r', [])] });
+  assert.deepEqual(service.problems(), []);
+});
+
 test('without a leader a post ends with an error before its deadline, and leaves no timer', async () => {
   const world = new World();
   const service = world.node('a');

@@ -130,12 +130,15 @@ export class AlertService {
   #isStopped = false;
   readonly #handoff: LeaderHandoff;
   readonly #failures: DeliveryFailures;
+  /** The dispatcher's exceptions under the current configuration. */
+  #faults: DeliveryFailures;
   readonly history: NotificationHistory;
   readonly silentLeader: SilentLeader;
 
   constructor(deps: AlertServiceDeps) {
     this.#deps = deps;
     this.#failures = new DeliveryFailures(deps.clock, failureListedMs);
+    this.#faults = new DeliveryFailures(deps.clock, failureListedMs);
     this.silentLeader = new SilentLeader(deps);
     this.history = new NotificationHistory(deps.cluster, deps.clock, deps.retentionMs ?? entryRetentionMs);
     this.#handoff = new LeaderHandoff({
@@ -250,7 +253,8 @@ export class AlertService {
   /** Undefined: this node has no alertmanager.yml, and alerts are only shown. */
   configure(config: AlertmanagerConfig | undefined): void {
     const before = this.#dispatching;
-    const { log } = this.#deps;
+    const { log, clock } = this.#deps;
+    this.#faults = new DeliveryFailures(clock, failureListedMs);
     this.#dispatching =
       config === undefined
         ? undefined
@@ -330,6 +334,10 @@ export class AlertService {
       perAlertnameLimit,
       alertBytesMax: this.#deps.alertBytesMax,
       onRefusal: this.#deps.onRefusal,
+      onFault: (failure, error) => {
+        if (!this.#faults.has(failure)) log.error({ err: errorText(error) }, failure);
+        this.#faults.failed(failure, errorText(error));
+      },
       retentionMs,
       externalUrl: this.#deps.externalUrl,
       metrics,
@@ -387,7 +395,20 @@ export class AlertService {
           }),
         ),
     );
-    return [...failing, ...(this.#dispatching?.notifiers.problems(this.#deps.cluster.nodeId) ?? [])];
+    const faults = this.#faults
+      .list()
+      .map(
+        ({ destination, reason }): Problem => ({
+          code: 'routing_failing',
+          severity: 'error',
+          message: `${destination}: ${reason}`,
+        }),
+      );
+    return [
+      ...failing,
+      ...faults,
+      ...(this.#dispatching?.notifiers.problems(this.#deps.cluster.nodeId) ?? []),
+    ];
   }
 
   async #untilEdited<T>({ intent }: NotifyRequest, send: (edited: AbortSignal) => Promise<T>): Promise<T> {

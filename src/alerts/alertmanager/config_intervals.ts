@@ -1,5 +1,5 @@
 // Decoders of `time_intervals`: ranges written as text, such as `monday:friday` or `-3:-1`.
-import { type Decoder, decode } from '../../lib/config/index.ts';
+import { type Decoder, decode, timeZoneId } from '../../lib/config/index.ts';
 import type { IntegerRange, MinuteRange, NamedTimeInterval, TimeInterval } from './config_types.ts';
 
 const { field, string, list } = decode;
@@ -121,20 +121,12 @@ function attemptMinute(text: string, report: (message: string) => void): number 
 
 /** A time zone's name in the IANA database, `UTC`, or `Local`. */
 const location: Decoder<string> = decode.fromText('UTC', (text) => {
-  if (text === '' || text === 'Local') return text === '' ? 'UTC' : text;
-  // Intl accepts offsets such as +01:00 as zone names; Alertmanager does not.
-  if (!/^[A-Za-z]/.test(text)) throw new Error(`unknown time zone ${text}`);
-  let resolved: string;
-  try {
-    resolved = new Intl.DateTimeFormat('en', { timeZone: text }).resolvedOptions().timeZone;
-  } catch {
-    throw new Error(`unknown time zone ${text}`);
-  }
-  // Intl ignores the case of zone names; the database that Alertmanager reads does not.
-  if (resolved !== text && resolved.toLowerCase() === text.toLowerCase()) {
-    throw new Error(`unknown time zone ${text}; is ${resolved} meant?`);
-  }
-  return text;
+  const id = timeZoneId(text);
+  if (id === undefined) throw new Error(`unknown time zone ${text}`);
+  // Temporal ignores the case of zone names; the database that Alertmanager reads does not.
+  if (id !== text && id.toLowerCase() === text.toLowerCase())
+    throw new Error(`unknown time zone ${text}; is ${id} meant?`);
+  return text || 'UTC';
 });
 
 const interval = decode.object<TimeInterval>({

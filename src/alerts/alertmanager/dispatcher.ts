@@ -20,6 +20,7 @@ import {
   type NotifyRequest,
   warning,
 } from './effects.ts';
+import { type OnFault, rethrow } from './faults.ts';
 import { FlushSchedule } from './flush_schedule.ts';
 import { GroupTable, groupsMax } from './group_table.ts';
 import { InheritedIntents } from './inherited_intents.ts';
@@ -74,6 +75,8 @@ export interface DispatcherOptions {
   readonly onQuorumLoss: 'notify' | 'hold';
   readonly metrics?: AlertmanagerMetrics;
   readonly onRefusal?: OnRefusal | undefined;
+  /** Default: the exception is thrown. */
+  readonly onFault?: OnFault | undefined;
 }
 
 export const defaultStartDelayMs = 5_000;
@@ -102,6 +105,7 @@ interface InFlight {
 
 export class Dispatcher {
   readonly #options: DispatcherOptions;
+  readonly #onFault: OnFault;
   #config: AlertmanagerConfig;
   #root: RouteNode;
   #muting: Muting;
@@ -130,12 +134,13 @@ export class Dispatcher {
 
   constructor(options: DispatcherOptions) {
     this.#options = options;
+    this.#onFault = options.onFault ?? rethrow;
     this.#inherited = new InheritedIntents(options.resumeDelayMs ?? 0);
     this.#alerts = new AlertStore(options.perAlertnameLimit ?? (() => 0), options.alertBytesMax);
     this.#config = options.config;
     this.#silences = options.silences;
     this.#root = new RouteNode(options.config.route);
-    this.#muting = new Muting(options.config, options.silences);
+    this.#muting = new Muting(options.config, options.silences, this.#onFault);
     this.#integrations = integrationsByReceiver(options.config);
   }
 
@@ -151,15 +156,14 @@ export class Dispatcher {
       for (const each of firing) this.#announcedBefore.set(each, nowMs);
     for (const alert of alerts) {
       this.#muting.inhibitor.put(this.#alerts.put(alert, nowMs));
-      for (const route of this.#root.match(alert.labels)) {
+      this.#forRoutes(alert.labels, (route, labels) => {
         // A resolved alert matters only to groups that have announced it as firing.
         const isOver =
-          isResolved(alert, nowMs) &&
-          !announced.has(alert.fingerprint + groupKey(route, route.groupLabels(alert.labels)));
-        if (!isOver) this.#insert(alert, route, nowMs);
-      }
+          isResolved(alert, nowMs) && !announced.has(alert.fingerprint + groupKey(route, labels));
+        return isOver ? [] : this.#insert(alert, route, labels, nowMs);
+      });
     }
-    for (const intent of intents) this.#inherit(intent, nowMs);
+    for (const intent of intents) this.#forReceiver(intent, () => this.#inherit(intent, nowMs));
     return this.#resume(nowMs);
   }
 
@@ -275,14 +279,36 @@ export class Dispatcher {
       alert.startsAtMs <= before.endsAtMs;
     if (isRepeat) for (const group of this.#groupsWith(alert)) group.alerts.set(alert.fingerprint, alert);
     else
-      for (const route of this.#root.match(alert.labels)) effects.push(...this.#insert(alert, route, nowMs));
+      effects.push(
+        ...this.#forRoutes(alert.labels, (route, labels) => this.#insert(alert, route, labels, nowMs)),
+      );
     return alert;
   }
 
+  /** Visits each route of an alert with the labels of its group there. An exception leaves out only that route. */
+  #forRoutes<T>(labels: Labels, visit: (route: RouteNode, groupLabels: Labels) => T | T[]): T[] {
+    return this.#root.match(labels, this.#onFault).flatMap((route) => {
+      try {
+        return visit(route, route.groupLabels(labels));
+      } catch (error) {
+        this.#onFault(`Failed to group alerts for the receiver ${route.options.receiver}`, error);
+        return [];
+      }
+    });
+  }
+
+  /** Undefined after an exception. The group's next flush tries again. */
+  #forReceiver<T>({ receiver }: { readonly receiver: string }, work: () => T): T | undefined {
+    try {
+      return work();
+    } catch (error) {
+      this.#onFault(`Failed to notify the receiver ${receiver}`, error);
+      return undefined;
+    }
+  }
+
   #groupsWith({ labels, fingerprint }: StoredAlert): AggregationGroup[] {
-    const groups = this.#root
-      .match(labels)
-      .flatMap((route) => this.#groups.get(groupId(route, route.groupLabels(labels))) ?? []);
+    const groups = this.#forRoutes(labels, (route, own) => this.#groups.get(groupId(route, own)) ?? []);
     return groups.filter((group) => group.alerts.has(fingerprint));
   }
 
@@ -303,14 +329,14 @@ export class Dispatcher {
     }
   }
 
-  #insert(alert: StoredAlert, route: RouteNode, nowMs: number): DispatcherEffect[] {
-    const labels = route.groupLabels(alert.labels);
+  #insert(alert: StoredAlert, route: RouteNode, labels: Labels, nowMs: number): DispatcherEffect[] {
     const existing = this.#groups.get(groupId(route, labels));
     if (existing !== undefined) {
       existing.alerts.set(alert.fingerprint, alert);
       return [];
     }
     const group = new AggregationGroup(route, labels, 0);
+    group.nextFlushMs = this.#firstFlushMs(group, alert, nowMs);
     const consumer = route.options.team?.id ?? sourceOf(alert);
     if (!this.#groups.add(group, consumer)) {
       this.#options.onRefusal?.('alert_groups', consumer);
@@ -318,7 +344,6 @@ export class Dispatcher {
       return [warning('alert refused: too many aggregation groups', { groupsMax })];
     }
     group.alerts.set(alert.fingerprint, alert);
-    group.nextFlushMs = this.#firstFlushMs(group, alert, nowMs);
     this.#schedule.add(group);
     this.#options.metrics?.groups.set(this.#groups.size);
     return [];
@@ -352,7 +377,7 @@ export class Dispatcher {
       const group = this.#schedule.takeDue(nowMs);
       if (group === undefined) break;
       group.nextFlushMs = nowMs + group.route.options.groupIntervalMs;
-      effects.push(...this.#flush(group, nowMs));
+      this.#forReceiver(group.route.options, () => this.#flush(group, nowMs, effects));
       if (group.idle) this.#groups.delete(group.id);
       else this.#schedule.add(group);
     }
@@ -382,14 +407,14 @@ export class Dispatcher {
     return [{ kind: 'saveAlerts', alerts: [], removed }];
   }
 
-  #flush(group: AggregationGroup, nowMs: number): DispatcherEffect[] {
+  /** Adds to `effects` as it goes, so that the notifications that have begun before an exception are still sent. */
+  #flush(group: AggregationGroup, nowMs: number, effects: DispatcherEffect[]): void {
     const { options } = group.route;
     this.#dropAnnounced(group, nowMs);
     const all = [...group.alerts.values()];
     const alerts = this.#muting.filter(all, options, nowMs, (reason, count) =>
       this.#options.metrics?.suppressed.inc({ reason }, count),
     );
-    const effects: DispatcherEffect[] = [];
     // An alert that has timed out is saved as resolved before that is announced, or the next leader would revive it.
     const ended = all.filter((alert) => isResolved(alert, nowMs));
     if (ended.length > 0) effects.push({ kind: 'saveAlerts', alerts: ended, removed: [] });
@@ -409,7 +434,6 @@ export class Dispatcher {
       }
     }
     group.beginFlush(waiting, blocked, nowMs);
-    return effects;
   }
 
   /**
@@ -585,16 +609,12 @@ export class Dispatcher {
     const stored = (fingerprints: readonly string[]): StoredAlert[] =>
       fingerprints.flatMap((each) => this.#alerts.get(each) ?? []);
     const [{ labels } = {}] = stored([...late.firing, ...known.firing]);
-    const route =
-      labels &&
-      this.#root
-        .match(labels)
-        .find(
-          (one) =>
-            one.options.receiver === late.receiver &&
-            groupKey(one, one.groupLabels(labels)) === late.groupKey,
-        );
-    if (labels === undefined || route === undefined) return [];
+    if (labels === undefined) return [];
+    const [route] = this.#forRoutes(labels, (one, own) =>
+      one.options.receiver === late.receiver && groupKey(one, own) === late.groupKey ? one : [],
+    );
+    if (route === undefined) return [];
+    const groupLabels = route.groupLabels(labels);
     const resolved = stored(late.firing).filter((alert) => isResolved(alert, nowMs));
     const ended = this.#muting.filter(resolved, route.options, nowMs, () => undefined);
     const record = correctionOf(
@@ -605,8 +625,8 @@ export class Dispatcher {
     );
     if (record === undefined) return [];
     // A copy, or a flush that is still under way would remove the alert as announced.
-    const effects = ended.flatMap((alert) => this.#insert({ ...alert }, route, nowMs));
-    const group = this.#groups.get(groupId(route, route.groupLabels(labels)));
+    const effects = ended.flatMap((alert) => this.#insert({ ...alert }, route, groupLabels, nowMs));
+    const group = this.#groups.get(groupId(route, groupLabels));
     if (group === undefined) return effects;
     this.#uncommitted.keep(integrationId(late), record);
     this.#flushSoon(group, nowMs);
@@ -689,18 +709,19 @@ export class Dispatcher {
     const before = this.#groups;
     this.#config = config;
     this.#root = new RouteNode(config.route);
-    this.#muting = new Muting(config, this.#silences);
+    this.#muting = new Muting(config, this.#silences, this.#onFault);
     this.#integrations = integrationsByReceiver(config);
     this.#groups = new GroupTable();
     const effects: DispatcherEffect[] = [];
     for (const alert of this.#alerts.values()) {
       this.#muting.inhibitor.put(alert);
-      for (const route of this.#root.match(alert.labels)) {
+      const warnings = this.#forRoutes(alert.labels, (route, labels) => {
         // Resolved alerts that every receiver was notified of have left their group for good.
-        const known = before.get(groupId(route, route.groupLabels(alert.labels)));
-        if (isResolved(alert, nowMs) && known?.alerts.has(alert.fingerprint) !== true) continue;
-        effects.push(...this.#insert(alert, route, nowMs));
-      }
+        const known = before.get(groupId(route, labels));
+        if (isResolved(alert, nowMs) && known?.alerts.has(alert.fingerprint) !== true) return [];
+        return this.#insert(alert, route, labels, nowMs);
+      });
+      effects.push(...warnings);
     }
     for (const group of this.#groups.values()) {
       const same = before.get(group.id);
@@ -714,6 +735,6 @@ export class Dispatcher {
 
   /** The receivers of the routes that match a label set. */
   receiversOf(labels: Labels): string[] {
-    return this.#root.match(labels).map((route) => route.options.receiver);
+    return this.#root.match(labels, this.#onFault).map((route) => route.options.receiver);
   }
 }

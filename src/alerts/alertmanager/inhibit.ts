@@ -6,11 +6,14 @@ import { type Labels, type Matcher, matchesAll } from '../../lib/model/index.ts'
 import { isResolved, type StoredAlert } from './alert.ts';
 import { isCanary } from './canary.ts';
 import type { InhibitRule } from './config.ts';
+import { type OnFault, rethrow } from './faults.ts';
 import { fingerprint } from './fingerprint.ts';
 import { compileMatchers } from './matchers.ts';
 import { ScopeIndex } from './teams/scope_index.ts';
 
 interface CompiledRule {
+  /** The position in its file. */
+  readonly index: number;
   readonly teamId: string | undefined;
   readonly source: readonly Matcher[];
   readonly target: readonly Matcher[];
@@ -34,9 +37,12 @@ export class Inhibitor {
   readonly #ofTeams = new ScopeIndex<CompiledRule[]>();
   /** The consumers of confined alerts, by fingerprint. */
   readonly #confined = new Map<string, string>();
+  readonly #onFault: OnFault;
 
-  constructor(rules: readonly InhibitRule[]) {
-    const compile = (rule: InhibitRule): CompiledRule => ({
+  constructor(rules: readonly InhibitRule[], onFault: OnFault = rethrow) {
+    this.#onFault = onFault;
+    const compile = (rule: InhibitRule, index: number): CompiledRule => ({
+      index,
       teamId: rule.team?.id,
       source: compileMatchers(rule.sourceMatchers),
       target: compileMatchers(rule.targetMatchers),
@@ -52,6 +58,17 @@ export class Inhibitor {
     return this.#rules.concat(...this.#ofTeams.find(labels));
   }
 
+  /** Undefined if the matchers throw. */
+  #matches(rule: CompiledRule, side: 'source' | 'target', labels: Labels): boolean | undefined {
+    try {
+      return matchesAll(rule[side], labels);
+    } catch (error) {
+      const owner = rule.teamId === undefined ? '' : ` of ${rule.teamId}`;
+      this.#onFault(`Failed to evaluate inhibit_rules[${rule.index}]${owner}, so it mutes nothing`, error);
+      return undefined;
+    }
+  }
+
   /** Adds or updates an alert. */
   put(alert: StoredAlert): void {
     if (isCanary(alert.labels)) return;
@@ -59,7 +76,7 @@ export class Inhibitor {
       this.#confined.set(alert.fingerprint, alert.consumer);
     else this.#confined.delete(alert.fingerprint);
     for (const rule of this.#rulesFor(alert.labels)) {
-      if (!matchesAll(rule.source, alert.labels)) continue;
+      if (!this.#matches(rule, 'source', alert.labels)) continue;
       const key = equalKey(alert.labels, rule.equal);
       const same = rule.sources.get(key) ?? new Map<string, StoredAlert>();
       rule.sources.set(key, same.set(alert.fingerprint, alert));
@@ -78,11 +95,11 @@ export class Inhibitor {
   /** The fingerprint of an alert that mutes this label set, if any. A team's rules apply only on its own routes. */
   inhibitedBy(labels: Labels, nowMs: number, teamId?: string): string | undefined {
     for (const rule of this.#rulesFor(labels)) {
-      if ((rule.teamId ?? teamId) !== teamId || !matchesAll(rule.target, labels)) continue;
-      const bothSides = matchesAll(rule.source, labels);
+      if ((rule.teamId ?? teamId) !== teamId || !this.#matches(rule, 'target', labels)) continue;
+      const bothSides = this.#matches(rule, 'source', labels) !== false;
       for (const source of rule.sources.get(equalKey(labels, rule.equal))?.values() ?? []) {
         if (isResolved(source, nowMs)) continue;
-        if (bothSides && matchesAll(rule.target, source.labels)) continue;
+        if (bothSides && this.#matches(rule, 'target', source.labels) !== false) continue;
         const consumer = rule.teamId === undefined ? this.#confined.get(source.fingerprint) : undefined;
         if (consumer !== undefined && consumer !== this.#confined.get(fingerprint(labels))) continue;
         return source.fingerprint;

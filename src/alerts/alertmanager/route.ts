@@ -10,6 +10,7 @@ import {
 import { isCanary } from './canary.ts';
 import type { Route } from './config.ts';
 import type { Team } from './config_types.ts';
+import { type OnFault, rethrow } from './faults.ts';
 import { compileMatchers, matchersText } from './matchers.ts';
 import { ScopeIndex } from './teams/scope_index.ts';
 
@@ -90,32 +91,40 @@ export class RouteNode {
     this.children = config.routes.filter((child) => !child.team).map(node);
   }
 
-  match(labels: Labels): RouteNode[] {
+  /** A route whose matchers throw does not match, so that the alert takes a later route or the parent. */
+  match(labels: Labels, onFault: OnFault = rethrow): RouteNode[] {
     if (isCanary(labels)) return [];
-    if (!isHeartbeat(labels)) return this.#match(labels);
+    if (!isHeartbeat(labels)) return this.#match(labels, onFault);
     // The heartbeat always fires, so it would page a person through any route that was not written for it.
-    return this.children.filter((child) => child.#namesHeartbeat).flatMap((child) => child.#match(labels));
+    return this.children
+      .filter((child) => child.#namesHeartbeat)
+      .flatMap((child) => child.#match(labels, onFault));
   }
 
   get #namesHeartbeat(): boolean {
     return this.matchers.some(({ type, name }) => type === MatchType.Equal && name === heartbeatLabel.name);
   }
 
-  #match(labels: Labels): RouteNode[] {
-    if (!matchesAll(this.matchers, labels)) return [];
-    if (this.teams.length === 0) return this.#matchChildren(labels);
-    const ofTeams = this.#teamsByScope.find(labels).flatMap((route) => route.#match(labels));
+  #match(labels: Labels, onFault: OnFault): RouteNode[] {
+    try {
+      if (!matchesAll(this.matchers, labels)) return [];
+    } catch (error) {
+      onFault(`Failed to match alerts with the route ${this.key}, so they take other routes`, error);
+      return [];
+    }
+    if (this.teams.length === 0) return this.#matchChildren(labels, onFault);
+    const ofTeams = this.#teamsByScope.find(labels).flatMap((route) => route.#match(labels, onFault));
     const others = ofTeams.some(({ options }) => options.team?.isExclusive)
-      ? this.children.flatMap((child) => (child.#isOfObject ? child.#match(labels) : []))
-      : this.#matchChildren(labels);
+      ? this.children.flatMap((child) => (child.#isOfObject ? child.#match(labels, onFault) : []))
+      : this.#matchChildren(labels, onFault);
     return [...ofTeams, ...others];
   }
 
   /** Depth first, the first matching child wins unless it continues; the node itself when no child matches. */
-  #matchChildren(labels: Labels): RouteNode[] {
+  #matchChildren(labels: Labels, onFault: OnFault): RouteNode[] {
     const found: RouteNode[] = [];
     for (const child of this.children) {
-      const matched = child.#match(labels);
+      const matched = child.#match(labels, onFault);
       found.push(...matched);
       if (matched.length > 0 && !child.continues) break;
     }

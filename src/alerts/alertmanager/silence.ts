@@ -4,6 +4,7 @@
  */
 import { type Labels, Matcher, MatchType, matchesAll } from '../../lib/model/index.ts';
 import { BadSilenceError, SilenceNotFoundError } from './errors.ts';
+import { type OnFault, rethrow } from './faults.ts';
 import { silenceSizeBytes } from './silence_size.ts';
 
 export interface SilenceMatcher {
@@ -72,13 +73,25 @@ export function silenceMatches(silence: Pick<Silence, 'matchers'>, labels: Label
   return matchesAll(compiled.get(silence) as Matcher[], labels);
 }
 
+/** Undefined if the matchers throw, as those that an earlier release has accepted may. */
+export function silenceMatchesOr(onFault: OnFault, silence: Silence, labels: Labels): boolean | undefined {
+  try {
+    return silenceMatches(silence, labels);
+  } catch (error) {
+    onFault(`Failed to evaluate the silence ${silence.id}, so it mutes nothing`, error);
+    return undefined;
+  }
+}
+
 /** Finds the silences that mute a label set. */
 export class Silencer {
   readonly #silences: readonly Silence[];
   /** Positions in `#silences`, by a label pair that the silence requires, or by '' if it requires none. */
   readonly #byPair: ReadonlyMap<string, readonly number[]>;
+  readonly #onFault: OnFault;
 
-  constructor(silences: readonly Silence[]) {
+  constructor(silences: readonly Silence[], onFault: OnFault = rethrow) {
+    this.#onFault = onFault;
     this.#silences = silences;
     this.#byPair = Map.groupBy(silences.keys(), (at) => {
       const pair = silences[at]?.matchers.find(
@@ -96,7 +109,10 @@ export class Silencer {
       .flatMap((pair) => this.#byPair.get(pair) ?? [])
       .sort((a, b) => a - b)
       .map((at) => this.#silences[at] as Silence)
-      .filter((silence) => silenceState(silence, nowMs) === 'active' && silenceMatches(silence, labels))
+      .filter(
+        (silence) =>
+          silenceState(silence, nowMs) === 'active' && silenceMatchesOr(this.#onFault, silence, labels),
+      )
       .map(({ id }) => id);
   }
 }

@@ -2,13 +2,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeYaml } from '../../lib/config/index.ts';
 import { namedIntervals } from './config_intervals.ts';
-import { inTimeInterval, zoneFormatter } from './time_interval.ts';
+import { inTimeInterval } from './time_interval.ts';
 
-test('a zone keeps its formatter, and only so many zones do', () => {
-  const first = zoneFormatter('Europe/Berlin');
-  assert.equal(zoneFormatter('Europe/Berlin'), first);
-  for (const zone of Intl.supportedValuesOf('timeZone').slice(0, 200)) zoneFormatter(zone);
-  assert.notEqual(zoneFormatter('Europe/Berlin'), first);
+test("`Local` is the machine's zone, or UTC if that is unknown", (context) => {
+  const yaml =
+    '[{name: nine, time_intervals: [{location: Local, times: [{start_time: "09:00", end_time: "10:00"}]}]}]';
+  const nine =
+    decodeYaml(yaml, namedIntervals('time_intervals'), { file: 'a.yml' }).value[0]?.timeIntervals[0] ??
+    assert.fail();
+  const { TZ } = process.env;
+  context.after(() => (TZ === undefined ? delete process.env['TZ'] : Object.assign(process.env, { TZ })));
+  for (const [zone, utcHour] of [
+    ['Asia/Tokyo', 0],
+    ['America/New_York', 13],
+    ['', 9],
+  ] as const) {
+    process.env['TZ'] = zone;
+    const hours = Array.from({ length: 24 }, (_, hour) => hour);
+    assert.deepEqual(
+      hours.filter((hour) => inTimeInterval(nine, Date.UTC(2026, 6, 1, hour))),
+      [utcHour],
+    );
+  }
 });
 
 test("minutes are in the zone's local time", () => {

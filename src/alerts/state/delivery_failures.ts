@@ -30,6 +30,10 @@ export class DeliveryFailures {
     this.#failures.set(destination, { countsFromMs, lastMs, reason: reason.slice(0, reasonLengthMax) });
   }
 
+  has(destination: string): boolean {
+    return this.#failures.has(destination);
+  }
+
   succeeded(destination: string): void {
     this.#failures.delete(destination);
   }

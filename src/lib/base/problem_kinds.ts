@@ -208,6 +208,11 @@ export const problemKinds = {
     title: 'Worker unavailable',
     remedy: "If this lasts, look for a crash in the node's log, and check its CPU and memory.",
   },
+  restart_loop: {
+    title: 'Actor or thread keeps restarting',
+    remedy:
+      "Look for the error in the node's log, and report it as a bug. Restart the node if the actor is not restarted.",
+  },
   memory_pressure: {
     title: 'Memory pressure',
     remedy: 'Add memory or nodes, or drop series.',
@@ -423,6 +428,16 @@ export const problemKinds = {
     title: 'Notifications failing',
     remedy:
       'Check the receiver and its credentials; "torchring alertmanager test-receiver" tries it, or for a team the Routing page.',
+  },
+  routing_failing: {
+    title: 'Alert routing failing',
+    remedy:
+      'Correct or remove what the message names, and report the error as a bug. Other routes are not affected.',
+  },
+  template_failing: {
+    title: 'Notification template failing',
+    remedy:
+      'Correct the template and reload; "torchring alertmanager test-receiver" tries it. Otherwise this warning ends 15 minutes after the last failure.',
   },
   external_alertmanager_failing: {
     title: 'External Alertmanager failing',

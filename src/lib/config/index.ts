@@ -35,3 +35,4 @@ export type { RelabelAction, RelabelConfig } from './relabel_types.ts';
 export { Relabeler } from './relabeler.ts';
 export { joinDirectory } from './scalars.ts';
 export { hasHiddenSecrets } from './shown_yaml.ts';
+export { timeZoneId } from './time_zone.ts';

@@ -37,6 +37,7 @@ export interface CellHost {
   /** A cell came to life or ended, anywhere in the tree. */
   cellStarted(cell: Cell<never>): void;
   cellStopped(cell: Cell<never>): void;
+  cellFailed(path: string, error: unknown): void;
   /** A failure that no parent takes. */
   escalated(path: string, error: unknown): void;
 }
@@ -318,6 +319,7 @@ export class Cell<M> implements LocalActorRef<M>, ContextHost<M>, Runnable, Meas
       this.#end(() => this.#terminate());
       return;
     }
+    this.#host.cellFailed(this.path, error);
     const decision = this.#decide(error);
     this.log.error({ actor: this.path, err: errorText(error), action: decision.action }, 'actor failed');
     if (decision.action === 'restart') {

@@ -10,6 +10,7 @@ import { DeadlineWheel } from './deadlines.ts';
 import { EventLoopScheduler, type Scheduler } from './dispatcher.ts';
 import { nameTakenError, shutDownError } from './errors.ts';
 import { type KindStats, RuntimeStats, registerRuntimeMetrics } from './metrics.ts';
+import { RestartLoops } from './restart_loops.ts';
 import { VirtualActors, type VirtualOptions } from './virtual.ts';
 
 export interface ActorSystemDeps {
@@ -35,6 +36,8 @@ export class ActorSystem implements CellHost {
   readonly #cells: Map<string, Cell<never>> = new Map();
   readonly #top: Set<Cell<never>> = new Set();
   readonly #onEscalated: ((path: string, error: unknown) => void) | undefined;
+  readonly #loops: RestartLoops;
+  readonly #virtualKinds = new Set<string>();
   #closed = false;
 
   constructor(deps: ActorSystemDeps) {
@@ -45,6 +48,11 @@ export class ActorSystem implements CellHost {
     this.log = deps.log.child({ system: deps.name });
     this.deadlines = new DeadlineWheel(deps.clock);
     this.#onEscalated = deps.onEscalated;
+    this.#loops = new RestartLoops(
+      deps.clock,
+      deps.registry,
+      (path) => `The actor ${path} in the thread ${deps.name}`,
+    );
     if (deps.registry !== undefined) registerRuntimeMetrics(this.stats, deps.registry);
   }
 
@@ -65,6 +73,7 @@ export class ActorSystem implements CellHost {
 
   /** Actors addressed by key that live where `place` says; see virtual.ts. Once per kind. */
   virtual<M>(options: VirtualOptions<M>): VirtualActors<M> {
+    this.#virtualKinds.add(options.kind);
     return new VirtualActors<M>(this, options);
   }
 
@@ -106,6 +115,11 @@ export class ActorSystem implements CellHost {
 
   cellStarted(cell: Cell<never>): void {
     this.#cells.set(cell.path, cell);
+    this.#loops.started(cell.path);
+  }
+
+  cellFailed(path: string, error: unknown): void {
+    this.#loops.failed(path, error);
   }
 
   cellStopped(cell: Cell<never>): void {
@@ -118,6 +132,8 @@ export class ActorSystem implements CellHost {
       { actor: path, err: errorText(error) },
       'failure escalated to the top, actor stays stopped',
     );
+    // A virtual actor starts again with its next message, perhaps on another node.
+    if (!this.#virtualKinds.has(path.split('/')[1] ?? '')) this.#loops.stopped(path, error);
     this.#onEscalated?.(path, error);
   }
 }

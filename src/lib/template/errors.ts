@@ -27,9 +27,3 @@ export class TemplateValueError extends Error {
 
 /** The template is valid, but too expensive with this data. */
 export class TemplateLimitError extends TemplateValueError {}
-
-/** Undefined if the expansion failed for another reason. */
-export function exceededLimit(error: unknown): string | undefined {
-  if (error instanceof TemplateLimitError) return error.message;
-  return error instanceof Error ? exceededLimit(error.cause) : undefined;
-}

@@ -9,7 +9,7 @@ export {
   TemplateLibrary,
   validateTemplate,
 } from './compile.ts';
-export { exceededLimit, TemplateExecuteError, TemplateLimitError, TemplateParseError } from './errors.ts';
+export { TemplateExecuteError, TemplateLimitError, TemplateParseError } from './errors.ts';
 export { defaultTemplateLimits, type TemplateLimits } from './evaluate.ts';
 export {
   type PrometheusTemplateDeps,

@@ -38,14 +38,14 @@ export const discord: Notifier<DiscordConfig> = {
   decoder: () => discordConfig,
   async send(config, notification, http) {
     const embed = {
-      title: await notification.text(config.title, titleLengthMax),
+      title: await notification.title(config.title, titleLengthMax),
       description: await notification.text(config.message, descriptionLengthMax),
       color: notification.isFiring ? red : green,
     };
     await http.request({
       url: await webhookUrlOf(config),
       json: {
-        content: await notification.text(config.content, contentLengthMax),
+        content: await notification.title(config.content, contentLengthMax),
         embeds: [embed],
         ...omitEmpty({ username: config.username, avatar_url: config.avatarUrl }),
       },

@@ -112,11 +112,22 @@ export const email: Notifier<EmailConfig> = {
   decoder: () => emailConfig,
   async send(config, notification) {
     const { from, to } = config;
-    const headers = { Subject: named('email.default.subject'), From: from, To: to, ...config.headers };
+    const { Subject, ...headers } = {
+      Subject: named('email.default.subject'),
+      From: from,
+      To: to,
+      ...config.headers,
+    };
     const mail = {
-      ...(await notification.texts({ from, to, text: config.text })),
+      from: await notification.address(from),
+      to: await notification.address(to),
+      text: await notification.text(config.text),
       html: await notification.html(config.html),
-      headers: { ...(await notification.texts(headers)), ...threadHeaders(config, notification) },
+      headers: {
+        Subject: await notification.title(Subject),
+        ...(await notification.texts(headers)),
+        ...threadHeaders(config, notification),
+      },
       only: pendingRecipients(notification),
     };
     const { sendMail } = await import('./smtp.ts');

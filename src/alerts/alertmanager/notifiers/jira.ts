@@ -108,7 +108,7 @@ async function searchQuery(config: JiraConfig, notification: Notification): Prom
     mayReopen
       ? `(resolutiondate is EMPTY OR resolutiondate >= -${reopenMinutes}m)`
       : 'statusCategory != Done',
-    `project=${quoteGo(await notification.text(config.project))}`,
+    `project=${quoteGo(await notification.address(config.project))}`,
     `labels=${quoteGo(groupLabel(notification))}`,
   ];
   if (config.wontFixResolution !== '') {
@@ -123,6 +123,8 @@ async function description(config: JiraConfig, notification: Notification): Prom
   try {
     return text.trim() === '' ? undefined : JSON.parse(text);
   } catch (cause) {
+    if (notification.hasSubstitute)
+      return { type: 'doc', version: 1, content: [{ type: 'paragraph', content: [{ type: 'text', text }] }] };
     throw new Error('API v3 requires a description in Atlassian Document Format (JSON)', { cause });
   }
 }
@@ -132,16 +134,16 @@ async function issueFields(
   notification: Notification,
   { isNew }: { isNew: boolean },
 ): Promise<object> {
-  const labels = await Promise.all(config.labels.map((label) => notification.text(label)));
-  const priority = await notification.text(config.priority);
-  const summary = await notification.text(config.summary.template, summaryLengthMax);
+  const labels = await Promise.all(config.labels.map((label) => notification.optional(label)));
+  const priority = await notification.optional(config.priority);
+  const summary = await notification.title(config.summary.template, summaryLengthMax);
   return {
-    project: { key: await notification.text(config.project) },
-    issuetype: omitEmpty({ name: await notification.text(config.issueType) }),
+    project: { key: await notification.address(config.project) },
+    issuetype: omitEmpty({ name: await notification.address(config.issueType) }),
     summary: isNew || config.summary.enableUpdate ? summary : undefined,
     description:
       isNew || config.description.enableUpdate ? await description(config, notification) : undefined,
-    labels: [...labels, groupLabel(notification)].sort(compareBytes),
+    labels: [...labels.filter((label) => label !== ''), groupLabel(notification)].sort(compareBytes),
     priority: priority === '' ? undefined : { name: priority },
     ...(await expandValues(config.fields, notification)),
   };

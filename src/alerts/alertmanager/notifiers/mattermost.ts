@@ -126,8 +126,6 @@ async function expandAttachment(
     fallback,
     color,
     pretext,
-    text,
-    title,
     footer,
     author_name: attachment.authorName,
     author_link: attachment.authorLink,
@@ -137,7 +135,12 @@ async function expandAttachment(
     footer_icon: attachment.footerIcon,
     image_url: attachment.imageUrl,
   });
-  return omitEmpty({ ...texts, fields: await expandFields(attachment.fields, undefined, notification) });
+  return omitEmpty({
+    ...texts,
+    text: await notification.text(text),
+    title: await notification.title(title),
+    fields: await expandFields(attachment.fields, undefined, notification),
+  });
 }
 
 /** Drops the options that Mattermost does not allow at the priority. */
@@ -146,7 +149,7 @@ async function expandPriority(
   notification: Notification,
 ): Promise<object | undefined> {
   if (!priority?.priority) return undefined;
-  const level = (await notification.text(priority.priority)).toLowerCase();
+  const level = (await notification.optional(priority.priority)).toLowerCase();
   const isRaised = level === 'urgent' || level === 'important';
   return omitEmpty({
     priority: isRaised ? level : 'standard',

@@ -35,7 +35,9 @@ export const msteams: Notifier<MsTeamsConfig> = {
       json: {
         '@context': 'http://schema.org/extensions',
         type: 'MessageCard',
-        ...(await notification.texts({ title, summary, text })),
+        title: await notification.title(title),
+        summary: await notification.title(summary),
+        text: await notification.text(text),
         themeColor: notification.isFiring ? red : green,
       },
     });

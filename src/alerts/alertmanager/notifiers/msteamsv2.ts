@@ -24,19 +24,21 @@ const msTeamsV2Config: Decoder<Pending<MsTeamsV2Config>> = integration<MsTeamsV2
 export const msteamsv2: Notifier<MsTeamsV2Config> = {
   decoder: () => msTeamsV2Config,
   async send(config, notification, http) {
-    const block = async (template: string) => ({
-      type: 'TextBlock',
-      text: await notification.text(template),
-      wrap: true,
-    });
+    const block = (text: string) => ({ type: 'TextBlock', text, wrap: true });
     const color = notification.isFiring ? 'Attention' : 'Good';
     const content = {
       $schema: 'http://adaptivecards.io/schemas/adaptive-card.json',
       type: 'AdaptiveCard',
       version: '1.2',
       body: [
-        { ...(await block(config.title)), weight: 'Bolder', size: 'Medium', style: 'heading', color },
-        await block(config.text),
+        {
+          ...block(await notification.title(config.title)),
+          weight: 'Bolder',
+          size: 'Medium',
+          style: 'heading',
+          color,
+        },
+        block(await notification.text(config.text)),
       ],
       msteams: { width: 'full' },
     };

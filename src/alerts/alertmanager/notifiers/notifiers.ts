@@ -6,6 +6,7 @@ import {
   type Backoff,
   backoffMs,
   type Clock,
+  errorText,
   type Logger,
   nextTurn,
   type Problem,
@@ -35,6 +36,9 @@ import { TeamGuard } from './team_guard.ts';
 import { NotificationTemplates } from './templates.ts';
 
 const backoff: Backoff = { firstMs: 500, factor: 1.5, maxMs: 60_000, jitter: [0.5, 1.5] };
+/** Longer than the default `group_interval`. */
+const templateFailureListedMs = 15 * 60_000;
+const reasonLengthMax = 500;
 
 /** The other nodes, which make the next attempt when one fails. */
 export interface NotifyPeers {
@@ -75,6 +79,8 @@ interface Target extends ConfiguredNotifier {
   readonly settings: string;
   /** The turn of the last retry that fell due. */
   retryTurn: Promise<void>;
+  /** The latest failure of one of its templates. */
+  templateFailure?: { readonly reason: string; readonly atMs: number };
 }
 
 /** One notification, from its first attempt to its outcome. It outlives a reload. */
@@ -257,15 +263,29 @@ export class Notifiers {
     }
   }
 
-  /** The integrations that a peer reaches and this node does not. */
+  /** The integrations that a peer reaches and this node does not, and those whose templates fail. */
   problems(nodeId: string): Problem[] {
-    return [...this.#targets].flatMap(([receiver, targets]) =>
-      targets.flatMap(({ integration, index, senders: { detour } }): Problem[] => {
-        if (detour === undefined) return [];
-        const message = `${nodeId} failed to reach the receiver ${receiver} (${integration}[${index}]), so ${detour.peer} sent its notifications: ${detour.failure}`;
-        return [{ code: 'destination_unreachable', severity: 'warning', message }];
-      }),
-    );
+    const oldestMs = this.#deps.clock.monotonicMs() - templateFailureListedMs;
+    const problems: Problem[] = [];
+    for (const [receiver, targets] of this.#targets) {
+      for (const {
+        integration,
+        index,
+        senders: { detour },
+        templateFailure,
+      } of targets) {
+        const name = `the receiver ${receiver} (${integration}[${index}])`;
+        if (detour !== undefined) {
+          const message = `${nodeId} failed to reach ${name}, so ${detour.peer} sent its notifications: ${detour.failure}`;
+          problems.push({ code: 'destination_unreachable', severity: 'warning', message });
+        }
+        if (templateFailure !== undefined && templateFailure.atMs >= oldestMs) {
+          const message = `A template of ${name} failed, so plain text was sent instead: ${templateFailure.reason}`;
+          problems.push({ code: 'template_failing', severity: 'warning', message });
+        }
+      }
+    }
+    return problems;
   }
 
   async #retry(
@@ -322,15 +342,31 @@ export class Notifiers {
 
   /** Returns the function that makes one attempt. */
   async #sender(
-    { notifier, config, client, guard, metrics }: Target,
+    target: Target,
     { intent, alerts, omitted }: NotifyRequest,
     { signal, cancelled }: { readonly signal: AbortSignal; readonly cancelled: AbortSignal },
     receiverData: Record<string, string>,
   ): Promise<() => Promise<void>> {
     const { clock, log } = this.#deps;
+    const { notifier, config, client, guard, metrics } = target;
     const { integration, receiver, groupKey, routeLabelTemplates } = intent;
     const templates = guard?.templates() ?? this.#templates;
-    const context = { ...this.#deps, templates, allowedHosts: guard?.allowedHosts, signal, receiverData };
+    const onTemplateError = (error: unknown): void => {
+      const err = errorText(guard?.redacted(error) ?? error).slice(0, reasonLengthMax);
+      target.templateFailure = { reason: err, atMs: clock.monotonicMs() };
+      log.warn(
+        { receiver, integration, groupKey, err },
+        'A notification template failed; sending plain text instead',
+      );
+    };
+    const context = {
+      ...this.#deps,
+      templates,
+      allowedHosts: guard?.allowedHosts,
+      signal,
+      receiverData,
+      onTemplateError,
+    };
     const group = { ...intent, alerts, omitted };
     const onError = (label: string, err: string): void =>
       log.warn({ receiver, groupKey, label, err }, 'Failed to expand a route label; sending without it');

@@ -126,7 +126,9 @@ async function responders(config: OpsGenieConfig, notification: Notification): P
 export const opsgenie: Notifier<OpsGenieConfig> = {
   decoder: opsGenieConfig,
   async send(config, notification, http) {
-    const key = await notification.text(await secretValue(config.apiKey, config.apiKeyFile, 'api_key_file'));
+    const key = await notification.address(
+      await secretValue(config.apiKey, config.apiKeyFile, 'api_key_file'),
+    );
     const call = (method: 'POST' | 'PUT', path: string, json: object) =>
       http.request({
         method,
@@ -135,12 +137,12 @@ export const opsgenie: Notifier<OpsGenieConfig> = {
         headers: { authorization: `GenieKey ${key}` },
       });
     const alias = notification.groupHash;
-    const source = await notification.text(config.source);
+    const source = await notification.optional(config.source);
     if (!notification.isFiring) {
       await call('POST', `/${alias}/close?identifierType=alias`, { source });
       return;
     }
-    const message = await notification.text(config.message, messageLengthMax);
+    const message = await notification.title(config.message, messageLengthMax);
     const description = await notification.text(config.description);
     await call('POST', '', {
       alias,
@@ -150,8 +152,8 @@ export const opsgenie: Notifier<OpsGenieConfig> = {
       ...omitEmpty({
         description,
         responders: await responders(config, notification),
-        tags: splitList(await notification.text(config.tags)),
-        actions: splitList(await notification.text(config.actions)),
+        tags: splitList(await notification.optional(config.tags)),
+        actions: splitList(await notification.optional(config.actions)),
         ...(await notification.texts({
           note: config.note,
           priority: config.priority,

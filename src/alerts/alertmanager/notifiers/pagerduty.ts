@@ -101,7 +101,7 @@ async function integrationKey(
   name: string,
   notification: Notification,
 ): Promise<string> {
-  const key = await notification.text(await secretValue(inline, file, `${name}_file`));
+  const key = await notification.address(await secretValue(inline, file, `${name}_file`));
   if (key === '') throw new Error(`${name} is empty`);
   return key;
 }
@@ -119,7 +119,7 @@ async function v1Event(
     service_key: await integrationKey(config.serviceKey, config.serviceKeyFile, 'service_key', notification),
     incident_key: notification.groupHash,
     event_type: notification.isFiring ? 'trigger' : 'resolve',
-    ...omitEmpty({ description: await notification.text(config.description, summaryLengthMax) }),
+    ...omitEmpty({ description: await notification.title(config.description, summaryLengthMax) }),
     ...(notification.isFiring ? await client(config, notification) : {}),
     details,
     // Alertmanager sends these v2 fields in v1 events too.
@@ -140,8 +140,9 @@ async function v2Event(
     dedup_key: notification.groupHash,
     event_action: notification.isFiring ? 'trigger' : 'resolve',
     payload: {
-      summary: await notification.text(config.description, summaryLengthMax),
-      ...(await notification.texts({ source: config.source, severity: config.severity || 'error' })),
+      summary: await notification.title(config.description, summaryLengthMax),
+      source: await notification.optional(config.source, 'Alertmanager'),
+      severity: await notification.optional(config.severity || 'error', 'error'),
       ...omitEmpty(
         await notification.texts({ class: config.class, component: config.component, group: config.group }),
       ),

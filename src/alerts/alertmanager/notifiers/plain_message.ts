@@ -1,4 +1,4 @@
-/** What is sent in the place of a template that exceeds a limit. */
+/** What is sent in the place of a template that fails. */
 import type { NotificationPayload } from '../payload.ts';
 import { truncateCharacters } from './encoding.ts';
 
@@ -9,21 +9,27 @@ const lineOf = (labels: Readonly<Record<string, string>>): string =>
   truncateCharacters(
     Object.entries(labels)
       .map(([name, value]) => `${name}=${value}`)
-      .join(' '),
+      .join(' ')
+      .replace(/[\r\n]+/g, ' '),
     lineLengthMax,
   );
 
+export function plainTitle({ alerts, status, commonLabels }: NotificationPayload): string {
+  const firing = alerts.filter((alert) => alert.status === 'firing').length;
+  return `[${status.toUpperCase()}] ${lineOf(commonLabels)} (${firing} firing, ${alerts.length - firing} resolved)`;
+}
+
 export function plainMessage(payload: NotificationPayload, format: 'text' | 'html', reason: string): string {
-  const { alerts, status, commonLabels, externalURL } = payload;
+  const { alerts, externalURL } = payload;
   const { firing = [], resolved = [] } = Object.groupBy(alerts, (alert) => alert.status);
   const text = [
-    `[${status.toUpperCase()}] ${lineOf(commonLabels)} (${firing.length} firing, ${resolved.length} resolved)`,
+    plainTitle(payload),
     ...[...firing, ...resolved]
       .slice(0, listedMax)
       .map((alert) => `${alert.status}: ${lineOf(alert.labels)}`),
     ...(alerts.length > listedMax ? [`and ${alerts.length - listedMax} more`] : []),
     externalURL,
-    `This is a plain message, because the template exceeded a limit: ${reason}`,
+    `This is a plain message, because the template failed: ${truncateCharacters(reason, lineLengthMax)}`,
   ].join('\n');
   return format === 'text'
     ? text

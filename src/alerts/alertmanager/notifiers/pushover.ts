@@ -70,18 +70,20 @@ export const pushover: Notifier<PushoverConfig> = {
       ? notification.html(config.message)
       : notification.text(config.message));
     const query = encodeQuery({
+      token: await notification.address(await secretValue(config.token, config.tokenFile, 'token_file')),
+      user: await notification.address(
+        await secretValue(config.userKey, config.userKeyFile, 'user_key_file'),
+      ),
       ...(await notification.texts({
-        token: await secretValue(config.token, config.tokenFile, 'token_file'),
-        user: await secretValue(config.userKey, config.userKeyFile, 'user_key_file'),
         url_title: config.urlTitle,
         priority: config.priority,
         device: config.device,
         sound: config.sound,
       })),
-      title: await notification.text(config.title, titleLengthMax),
+      title: await notification.title(config.title, titleLengthMax),
       // Pushover rejects an empty message.
       message: notification.truncate(message, messageLengthMax).trim() || '(no details)',
-      url: await notification.text(config.url, urlLengthMax),
+      url: notification.truncate(await notification.optional(config.url), urlLengthMax),
       retry: seconds(config.retryMs),
       expire: seconds(config.expireMs),
       ...omitEmpty({

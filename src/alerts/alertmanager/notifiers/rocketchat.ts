@@ -126,10 +126,10 @@ async function attachment(config: RocketchatConfig, notification: Notification):
     msg_in_chat_window: false,
   });
   return omitEmpty({
-    title: await notification.text(config.title, titleLengthMax),
+    title: await notification.title(config.title, titleLengthMax),
+    text: await notification.text(config.text),
     ...(await notification.texts({
       title_link: config.titleLink,
-      text: config.text,
       image_url: config.imageUrl,
       thumb_url: config.thumbUrl,
       color: config.color,

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { unescape as decodeQuery } from 'node:querystring';
 import { test } from 'node:test';
 import { testReceiver } from '../testing/receiver.ts';
 import { startServices } from '../testing/services.ts';
@@ -26,6 +27,56 @@ const cases: readonly (readonly [integration: string, settings: string, retried:
   ['webex', 'api_url: URL, room_id: r, http_config: {authorization: {credentials: c}}', [429, 503]],
   ['wechat', 'api_url: URL, api_secret: s, corp_id: c', statuses],
 ];
+
+/** The fields with a message or a title, and an optional one. */
+const templated: Readonly<Record<string, string>> = {
+  discord: 'message title content',
+  jira: 'description summary priority',
+  mattermost: 'text title color',
+  msteams: 'text title summary',
+  msteamsv2: 'text title',
+  opsgenie: 'description message priority',
+  pagerduty: 'description severity',
+  pushover: 'message title url',
+  rocketchat: 'text title color',
+  slack: 'text title fallback channel',
+  sns: 'message subject',
+  telegram: 'message',
+  victorops: 'state_message message_type',
+  webex: 'message',
+  wechat: 'message',
+};
+
+for (const [integration, settings] of cases.filter(([name]) => name in templated)) {
+  test(`${integration} sends plain text in the place of templates that fail, and says so`, async (context) => {
+    const services = await startServices(context);
+    const fields = templated[integration]?.split(' ').map((name) => `${name}: '{{ .Nope }}'`);
+    const own = `${settings.replace('URL', services.url)}, ${fields?.join(', ')}`;
+    const receiver = testReceiver(context, `${integration}_configs: [{${own}}]`);
+    assert.equal(await receiver.notify(integration, { alertname: 'Oven' }), undefined);
+    const { path, body } = services.requests.at(-1) ?? assert.fail();
+    const sent = decodeQuery(path + body).replaceAll('+', ' ');
+    assert.ok(sent.includes('[FIRING] alertname=Oven (1 firing, 0 resolved)'), sent);
+    assert.doesNotMatch(sent, /(color|priority|severity|channel|url|Subject)(":"|=)\[FIRING/);
+    const [problem, ...more] = receiver.notifiers.problems('a');
+    assert.deepEqual([problem?.code, more], ['template_failing', []]);
+    assert.match(problem?.message ?? '', /receiver team .*can't evaluate field Nope/);
+  });
+}
+
+test('a substitute is sent in a form that the service accepts', async (context) => {
+  const services = await startServices(context);
+  const sent = async (integration: string, settings: string) => {
+    await testReceiver(context, `${integration}_configs: [{${settings}: '{{ .Nope }}'}]`).notify(integration);
+    return JSON.parse(services.requests.at(-1)?.body ?? '');
+  };
+  const telegram = `api_url: ${services.url}, bot_token: t, chat_id: 1, parse_mode: MarkdownV2, message`;
+  assert.ok(!(await sent('telegram', telegram)).parse_mode);
+  const jira = `api_url: ${services.url}/3, project: p, issue_type: t, description`;
+  assert.equal((await sent('jira', jira)).fields.description.type, 'doc');
+  const pagerduty = `url: ${services.url}, routing_key: k, severity`;
+  assert.equal((await sent('pagerduty', pagerduty)).payload.severity, 'error');
+});
 
 for (const [integration, settings, retried] of cases) {
   test(`${integration} retries status ${retried.join(', ')}`, async (context) => {

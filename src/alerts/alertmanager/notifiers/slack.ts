@@ -202,9 +202,11 @@ async function expandAction(
 async function attachment(config: SlackConfig, notification: Notification): Promise<object> {
   const { text, fallback, footer, pretext, color } = config;
   return {
-    ...(await notification.texts({ text, fallback, footer, callback_id: config.callbackId })),
+    text: await notification.text(text),
+    fallback: await notification.title(fallback),
+    ...(await notification.texts({ footer, callback_id: config.callbackId })),
     ...omitEmpty({
-      title: await notification.text(config.title, titleLengthMax),
+      title: await notification.title(config.title, titleLengthMax),
       ...(await notification.texts({
         pretext,
         color,

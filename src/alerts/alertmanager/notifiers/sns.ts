@@ -56,14 +56,12 @@ async function publishParameters(
   const parameters: Record<string, string> = {
     Action: 'Publish',
     Version: '2010-03-31',
-    ...omitEmpty(
-      await notification.texts({
-        TopicArn: config.topicArn,
-        PhoneNumber: config.phoneNumber,
-        TargetArn: config.targetArn,
-        Subject: config.subject,
-      }),
-    ),
+    ...omitEmpty({
+      TopicArn: await notification.address(config.topicArn),
+      PhoneNumber: await notification.address(config.phoneNumber),
+      TargetArn: await notification.address(config.targetArn),
+      Subject: await notification.optional(config.subject),
+    }),
   };
   if (parameters['TopicArn']?.endsWith('.fifo')) {
     parameters['MessageDeduplicationId'] = notification.groupHash;
@@ -71,7 +69,7 @@ async function publishParameters(
   }
   const attributes = new Map<string, string>();
   for (const [name, value] of Object.entries(config.attributes)) {
-    attributes.set(await notification.text(name), await notification.text(value));
+    attributes.set(await notification.address(name), await notification.title(value));
   }
   const message = await notification.text(config.message);
   const bytesMax = config.phoneNumber === '' ? messageBytesMax : smsBytesMax;
@@ -98,7 +96,7 @@ export const sns: Notifier<SnsConfig> = {
     signers.set(config, signer);
     const request = {
       method: 'POST',
-      url: (await notification.text(config.apiUrl)) || signer.endpoint,
+      url: (await notification.address(config.apiUrl)) || signer.endpoint,
       headers: { 'content-type': 'application/x-www-form-urlencoded' },
       body: encodeQuery(await publishParameters(config, notification)),
     } as const;

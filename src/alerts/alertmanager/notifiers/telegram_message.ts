@@ -31,6 +31,9 @@ export async function telegramMessage(
 ): Promise<Message> {
   const format = parseMode === 'HTML' ? 'html' : 'text';
   const whole = await (format === 'html' ? notification.html(template) : notification.text(template));
+  // Telegram refuses plain text as Markdown.
+  if (notification.hasSubstitute && format === 'text' && whole.length <= lengthMax)
+    return { text: whole, parseMode: '' };
   if (whole.length <= lengthMax) return { text: whole, parseMode };
   notification.warnTruncated(lengthMax);
   const total = notification.payload.alerts.length;

@@ -65,20 +65,22 @@ export function sendTestNotification(
   const guard = receiver.team && new TeamGuard(receiver.team, test.clock, test.teamHosts);
   return notifiersOf(receiver).map(async ({ integration, index, notifier, config: settings }) => {
     const responses: string[] = [];
+    let templateError: string | undefined;
+    const describe = (cause: unknown): string => errorText(guard?.redacted(cause) ?? cause);
     const context = {
       ...test,
       templates: guard?.templates() ?? templates,
       allowedHosts: guard?.allowedHosts,
       receiverData: {},
       onResponse: (text: string) => responses.push(text),
+      onTemplateError: (cause: unknown) => {
+        templateError ??= `a template failed, so plain text was sent instead: ${describe(cause)}`;
+      },
     };
     const notification = new Notification(testInput(receiver.name, integration, test), 0, context);
     const client = createPostClient(settings.httpConfig ?? config.global.httpConfig, guard?.allowedHosts);
     const http = new ServiceHttp(client, notification, settings.timeoutMs ?? 0);
-    const error = await notifier.send(settings, notification, http).then(
-      () => undefined,
-      (cause) => errorText(guard?.redacted(cause) ?? cause),
-    );
+    const error = await notifier.send(settings, notification, http).then(() => templateError, describe);
     await client.close();
     return { name: `${integration}[${index}]`, responses, error };
   });

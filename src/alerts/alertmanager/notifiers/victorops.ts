@@ -77,8 +77,8 @@ export const victorops: Notifier<VictorOpsConfig> = {
   async send(config, notification, http) {
     const key = await secretValue(config.apiKey, config.apiKeyFile, 'api_key_file');
     const url = new URL(config.apiUrl);
-    url.pathname += encodeURI(`${key}/${await notification.text(config.routingKey)}`);
-    const type = await notification.text(config.messageType);
+    url.pathname += encodeURI(`${key}/${await notification.address(config.routingKey)}`);
+    const type = await notification.optional(config.messageType);
     const firingType = type === 'INFO' || type === 'WARNING' ? type : 'CRITICAL';
     await http.request({
       url: url.href,

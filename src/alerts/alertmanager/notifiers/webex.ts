@@ -40,7 +40,7 @@ export const webex: Notifier<WebexConfig> = {
     const message = await notification.text(config.message);
     const markdown = truncateBytes(message, messageBytesMax, '…');
     if (markdown !== message) notification.warnTruncated(messageBytesMax);
-    const roomId = await notification.text(config.roomId);
+    const roomId = await notification.address(config.roomId);
     await http.request({ url: config.apiUrl, json: { markdown, ...omitEmpty({ roomId }) } });
   },
 };

@@ -46,7 +46,7 @@ export const webhook: Notifier<WebhookConfig> = {
   decoder: webhookConfig,
   async send(config, notification, http) {
     await http.request({
-      url: await notification.text(await secretValue(config.url, config.urlFile, 'url_file')),
+      url: await notification.address(await secretValue(config.url, config.urlFile, 'url_file')),
       json:
         config.payload === undefined ? notification.payload : await expandValue(config.payload, notification),
       headers: { [idempotencyHeader]: notification.idempotencyKey },

@@ -80,7 +80,10 @@ export const wechat: Notifier<WechatConfig> = {
     let token = tokens.get(config);
     if (token === undefined || token.expiresAtMs < nowMs) {
       const corpsecret = await secretValue(config.apiSecret, config.apiSecretFile, 'api_secret_file');
-      const query = encodeQuery(await notification.texts({ corpsecret, corpid: config.corpId }));
+      const query = encodeQuery({
+        corpsecret: await notification.address(corpsecret),
+        corpid: await notification.address(config.corpId),
+      });
       const response = await http.request({
         method: 'GET',
         url: `${config.apiUrl}gettoken?${query}`,
@@ -94,14 +97,14 @@ export const wechat: Notifier<WechatConfig> = {
     const response = await http.request({
       url: `${config.apiUrl}message/send?${encodeQuery({ access_token: token.value })}`,
       json: {
-        ...omitEmpty(
-          await notification.texts({
+        ...omitEmpty({
+          ...(await notification.texts({
             touser: config.toUser,
             toparty: config.toParty,
             totag: config.toTag,
-            agentid: config.agentId,
-          }),
-        ),
+          })),
+          agentid: await notification.address(config.agentId),
+        }),
         safe: '0',
         msgtype: config.messageType,
         text: { content: '' },

@@ -12,6 +12,7 @@ import {
   type Registry,
   type Timer,
 } from '../../base/index.ts';
+import { RestartLoops } from '../restart_loops.ts';
 import { restartDelayMs } from '../supervision.ts';
 import { type ThreadMetrics, threadMetrics } from './metrics.ts';
 import { Probe } from './probe.ts';
@@ -52,7 +53,15 @@ export class ThreadGroup<D> {
 
   constructor(options: ThreadGroupOptions<D>) {
     const metrics = options.registry === undefined ? undefined : threadMetrics(options.registry);
-    this.#threads = Array.from({ length: options.count }, (_, index) => new Thread(options, index, metrics));
+    const loops = new RestartLoops(options.clock, options.registry, (index) => `The thread worker-${index}`);
+    const onCrashed: typeof options.onCrashed = (index, error, delayMs) => {
+      loops.failed(String(index), error);
+      options.onCrashed?.(index, error, delayMs);
+    };
+    this.#threads = Array.from(
+      { length: options.count },
+      (_, index) => new Thread({ ...options, onCrashed }, index, metrics),
+    );
   }
 
   /** Resolves when all are ready; rejects, having stopped the others, when one fails its first start. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Registry } from '@prometheus-io/client';
-import { CodedError, delay, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
+import { CodedError, delay, Problems, seededRandom, silentLogger, systemClock } from '../../base/index.ts';
 import { reportFigure } from '../../base/testing/measure.ts';
 import { VirtualClock } from '../../base/testing/virtual_clock.ts';
 import type { ActorRef } from '../actor_ref.ts';
@@ -82,6 +82,21 @@ test('the control thread keeps probing a worker that is blocked for 5 s', async 
     /torchring_thread_probes_missed_total\{thread="0"\} ([5-9]|[1-9][0-9])/,
   );
   await stop();
+});
+
+test('a worker that keeps crashing is an error in the status', async () => {
+  const registry = new Registry();
+  let started = Promise.withResolvers<void>();
+  const { threads, stop, refs } = await group(1, { registry, onStarted: () => started.resolve() });
+  await threads.start();
+  for (let crashes = 0; crashes < 3; crashes++) {
+    assert.deepEqual(Problems.of(registry).list(), []);
+    started = Promise.withResolvers();
+    refs[0]?.tell({ type: 'crash' });
+    await started.promise;
+  }
+  await stop();
+  assert.match(Problems.of(registry).list()[0]?.message ?? '', /^The thread worker-0 keeps restarting: /);
 });
 
 test('a crashed worker is restarted, its open asks fail, and its owner is told', async () => {
