@@ -99,6 +99,21 @@ test('a bad file keeps its last good targets and is counted', async (context) =>
   assert.ok((values[0]?.value ?? 0) >= 1);
 });
 
+test('a YAML file that has become empty keeps its targets, until it says that there are none', async (context) => {
+  const directory = await directoryFor(context);
+  const path = join(directory, 'a.yml');
+  await writeFile(path, '- targets: [one:1]');
+  await writeFile(join(directory, 'b.yml'), '');
+  const running = run(context, 'file', { files: [join(directory, '*.yml')], refreshIntervalMs: 1 });
+  await running.until('one:1');
+  assert.equal((await running.metrics.fileReadErrors.get()).values[0]?.value, 0);
+  await writeFile(path, '');
+  await writeFile(join(directory, 'b.yml'), '- targets: [two:2]');
+  await running.until('one:1 two:2');
+  await writeFile(path, '[]');
+  await running.until('two:2');
+});
+
 test('without a file system event, the refresh interval finds the change', async (context) => {
   const directory = await directoryFor(context);
   const path = join(directory, 'later', 'a.json');

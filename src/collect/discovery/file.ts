@@ -95,6 +95,11 @@ class FileDiscovery {
       const { size, mtimeMs } = await stat(path);
       if (size > fileBytesMax) throw new BadTargetsError(`${size} bytes, at most ${fileBytesMax} are read`);
       const text = decodeFileText(await readFile(path));
+      // Empty YAML is valid, but usually its writer has failed or not finished, and targets that are gone cannot page.
+      if (text.trim() === '' && last?.groups.some(({ targets }) => targets.length > 0))
+        throw new BadTargetsError(
+          'the file has become empty; to remove all its targets, write [] or delete it',
+        );
       const syntax = extname(path).toLowerCase() === '.json' ? 'json' : 'yaml';
       const list = await readGroupList(text, { source: path, label: filePathLabel, syntax, last }, clock);
       metrics.fileMtime.set({ filename: path }, mtimeMs / 1000);

@@ -141,6 +141,35 @@ test('a changed file that is refused is tried again each time, until it is taken
   world.reloader.stop();
 });
 
+test('a file that has become empty is reloaded only on request', async () => {
+  const config = `scrape_config_files: [jobs/*]\nrule_files: [rules/*]\n${job('a')}`;
+  const world = await World.started(config);
+  const tick = async (): Promise<string[]> => {
+    world.clock.advance(1_000);
+    await settle();
+    return world.applied.splice(0);
+  };
+  const texts = { '/p.yml': config, '/jobs/b.yml': job('b'), '/rules/r.yml': 'groups: []' };
+  for (const [path, text] of Object.entries({ ...texts, '/rules/new.yml': '' })) world.files.set(path, text);
+  world.reloader.watch(1_000);
+  assert.deepEqual(await tick(), ['a', 'a b']);
+  for (const [path, text] of Object.entries(texts)) {
+    for (const blank of ['', ' \r\n']) {
+      world.files.set(path, blank);
+      assert.deepEqual([await tick(), await tick()], [[], []]);
+      assert.match(`${world.reloader.problems()[0]?.message}`, RegExp(`${path} has become empty`));
+    }
+    world.files.set(path, text);
+    assert.deepEqual([await tick(), world.reloader.problems()], [['a b'], []]);
+  }
+  world.files.set('/jobs/b.yml', '# No jobs.');
+  assert.deepEqual(await tick(), ['a']);
+  world.files.set('/p.yml', '');
+  await world.reloader.reload();
+  assert.deepEqual([await tick(), world.reloader.problems()], [[''], []]);
+  world.reloader.stop();
+});
+
 test('external labels take the environment of the node', async () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: that is the syntax of the file
   const world = await World.started('global: {external_labels: {region: "${REGION}"}}\n');

@@ -80,20 +80,20 @@ export class ConfigReloader {
   }
 
   /** Reloads run one at a time, and not before the node has started. Rejects with CodedError. */
-  reload(): Promise<void> {
-    const done = this.#reloading.then(() => this.#reload());
+  reload({ isAutomatic = false } = {}): Promise<void> {
+    const done = this.#reloading.then(() => this.#reload(isAutomatic));
     // The caller gets the failure, which must not block the next reload.
     this.#reloading = done.catch(() => undefined);
     return done;
   }
 
-  async #reload(): Promise<void> {
+  async #reload(isAutomatic: boolean): Promise<void> {
     const { source, log, onReload } = this.#deps;
     const file = source.paths.prometheus;
     if (this.#isStopped) throw new CodedError('unavailable', 'the node is stopping');
     log.info({ file }, 'Loading configuration file');
     try {
-      await this.#apply(await this.#load());
+      await this.#apply(await this.#load(isAutomatic));
       log.info({ file }, 'configuration loaded');
       onReload?.(true);
     } catch (error) {
@@ -108,10 +108,10 @@ export class ConfigReloader {
     }
   }
 
-  async #load(): Promise<LoadedConfig> {
+  async #load(isAutomatic: boolean): Promise<LoadedConfig> {
     const { source } = this.#deps;
     try {
-      return await source.load();
+      return await source.load({ isAutomatic });
     } catch (cause) {
       throw new CodedError(
         'config_reload',
@@ -166,7 +166,7 @@ export class ConfigReloader {
     if (this.#isLastReloadGood && !(await source.hasChanged())) return;
     log.info({}, 'configuration file change detected, reloading the configuration');
     // `reload` has logged the error.
-    await this.reload().catch(() => undefined);
+    await this.reload({ isAutomatic: true }).catch(() => undefined);
   }
 
   /** Stops watching and reloading. */

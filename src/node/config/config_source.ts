@@ -16,6 +16,8 @@ export class ConfigSource {
   /** The file accesses of the last load, in order, with their results. */
   #accesses: readonly Access[] = [];
   #seen = '';
+  /** The files that were not empty at the last successful load. */
+  #filled: ReadonlySet<string> = new Set();
 
   constructor(
     paths: ConfigPaths,
@@ -33,11 +35,21 @@ export class ConfigSource {
     return this.#paths;
   }
 
-  /** Rejects with ConfigError, or an Error that names a file which can't be read. */
-  async load(): Promise<LoadedConfig> {
+  /**
+   * Rejects with ConfigError, or an Error that names a file which can't be read. An automatic load also rejects a file
+   * that has become empty: that is valid, and drops all that the file had, but usually its writer has failed or not finished.
+   */
+  async load({ isAutomatic = false } = {}): Promise<LoadedConfig> {
     const reader = new WatchedReader(this.#files);
     try {
-      return await loadConfig(this.#paths, reader, this.#enabledFeatures, this.#environment);
+      const config = await loadConfig(this.#paths, reader, this.#enabledFeatures, this.#environment);
+      const [emptied] = isAutomatic ? this.#filled.intersection(reader.empty) : [];
+      if (emptied !== undefined)
+        throw new Error(
+          `${emptied} has become empty, so it is not reloaded automatically; if that is intended, put a comment in it`,
+        );
+      this.#filled = reader.filled;
+      return config;
     } finally {
       this.#accesses = reader.accesses;
       this.#seen = reader.digest();
@@ -61,6 +73,8 @@ class WatchedReader implements FileReader {
   readonly #files: FileReader;
   readonly #hash: Hash = createHash('sha256');
   readonly accesses: Access[] = [];
+  readonly empty = new Set<string>();
+  readonly filled = new Set<string>();
 
   constructor(files: FileReader) {
     this.#files = files;
@@ -68,7 +82,9 @@ class WatchedReader implements FileReader {
 
   async readText(path: string): Promise<string> {
     this.accesses.push({ kind: 'text', what: path });
-    return this.#watch(path, this.#files.readText(path));
+    const text = await this.#watch(path, this.#files.readText(path));
+    (text.trim() === '' ? this.empty : this.filled).add(path);
+    return text;
   }
 
   async glob(pattern: string): Promise<readonly string[]> {

@@ -82,7 +82,7 @@ async function start(
     '--workers=1',
     ...flags,
   ]);
-  // An automatic reload must not see the file truncated: an empty configuration is valid, and has no targets.
+  // An automatic reload that saw the file truncated would count as failed.
   const write = (text: string): void => replaceFile(file, text);
   return { url: node.url, target, address, node, write };
 }
