@@ -1,4 +1,6 @@
 /** Runs the drainer until SIGTERM. Usage: node main.ts VOLUME CLUSTER_URL */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { pino } from 'pino';
@@ -21,7 +23,11 @@ const drainer = new Drainer({
   program,
   firstPort: 19_000,
   monotonicMs: () => performance.now(),
-  api: new ClusterApi(url, process.env['DRAINER_TOKEN']),
+  api: new ClusterApi(
+    url,
+    () => readFileSync(join(volume, 'secret'), 'utf8').trim(),
+    process.env['DRAINER_TOKEN'],
+  ),
   log,
 });
 

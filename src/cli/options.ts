@@ -18,20 +18,31 @@ export const httpConfigOption = [
 
 /** Adds a subcommand that sends requests to a node. */
 export function addNodeCommand(parent: Command, name: string, description: string): Command {
-  return parent
+  const command = parent
     .command(name)
     .description(description)
     .option(...urlOption)
     .option(...httpConfigOption);
+  return parent.name() === 'cluster'
+    ? command.option(
+        '--cluster.secret-file <path>',
+        "The cluster secret, which signs changes; not needed on the node's machine.",
+      )
+    : command;
 }
 
 export interface QueriedNodeValues {
   readonly url: string;
   readonly 'http.config.file'?: string;
+  readonly 'cluster.secretFile'?: string;
 }
 
-export function queriedNode({ url, 'http.config.file': httpConfigFile }: QueriedNodeValues): QueriedNode {
-  return { url, httpConfigFile };
+export function queriedNode(values: QueriedNodeValues): QueriedNode {
+  return {
+    url: values.url,
+    httpConfigFile: values['http.config.file'],
+    secretFile: values['cluster.secretFile'],
+  };
 }
 
 export function wholeNumber(min: number, max: number): (text: string) => number {

@@ -17,8 +17,8 @@ export interface ClusterOptions {
   readonly secret: string;
   /** host:port; port 0 takes a free one. */
   readonly listenAddress: string;
-  /** Binds loopback instead, unless the stored Raft state names other members. */
-  readonly isLoopbackWhileAlone?: boolean;
+  /** Nothing authenticates peers, so the node may listen only on loopback. */
+  readonly isLoopbackOnly?: boolean;
   /** How others reach the listener; guessed when undefined. */
   readonly advertiseAddress?: string | undefined;
   readonly httpAddress: string;

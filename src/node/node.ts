@@ -227,7 +227,6 @@ export class TorchringNode {
       zone: await nodeZone(flags, this.#context.discoveryDeps),
       httpAddress: this.#http.address,
       hasStores: this.#stores.existedAtStart,
-      hasWebAuthentication: this.#web.hasAuthentication || config.access !== undefined,
       configHash: config.hash,
       lostPowerSinceMs: this.#power.lostSinceMs(),
     });

@@ -1,8 +1,10 @@
 /** A node as a process. Every test and benchmark takes a node's command line from here. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterOverview } from '../../src/server/api/index.ts';
 import { Server, type ServerOptions } from './child.ts';
+import { signIfRefused } from './cluster_change.ts';
 
 export const currentProgram: string = join(import.meta.dirname, '../../bin/torchring');
 export const portsPerNode = 3;
@@ -19,7 +21,7 @@ export interface NodeSpec extends ServerOptions {
     | 'cluster.listen-address'
     | 'web.enable-remote-write-receiver'
   )[];
-  /** For the listeners, as written in a flag. */
+  /** For the listeners, as written in a flag. It allows the cluster port on a network without a secret. */
   readonly host?: string;
   /** The `bin/torchring` of another release. */
   readonly program?: string;
@@ -73,7 +75,9 @@ export class TestNode extends Server {
   constructor(spec: NodeSpec, directory: string, ports: readonly number[]) {
     const words = nodeWords(spec, directory, ports);
     const value = (flag: string): string => lastValue(words, flag) ?? '';
-    const options = { executable: executableOf(spec), ...spec };
+    // As a variable, because earlier releases refuse the flag.
+    const environment = { ...(spec.host && { TORCHRING_CLUSTER_INSECURE: 'true' }), ...spec.environment };
+    const options = { executable: executableOf(spec), ...spec, environment };
     super(spec.name, words, join(directory, `${spec.name}.log`), value('web.listen-address'), options);
     this.id = value('node.id');
     this.spec = spec;
@@ -82,6 +86,11 @@ export class TestNode extends Server {
     this.alertmanagerAddress = value('alertmanager.listen-address');
     this.clusterAddress = value('cluster.listen-address');
     this.data = value('storage.tsdb.path');
+  }
+
+  /** Signs a change of the cluster, unless the node has an access file. */
+  override async post(path: string, json?: unknown): Promise<Response> {
+    return signIfRefused(this.url + path, await super.post(path, json));
   }
 
   async view(withinMs?: number): Promise<ClusterOverview> {

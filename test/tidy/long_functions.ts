@@ -7,7 +7,7 @@ export const longFunctions: Readonly<Record<string, number>> = {
   'src/alerts/rules/metrics.ts createRuleMetrics': 75,
   'src/cluster/control/commands.ts writeBody': 73,
   'src/collect/scrape/metrics.ts createScrapeMetrics': 85,
-  'src/node/node.ts #start': 74,
+  'src/node/node.ts #start': 73,
   'src/node/routes/cluster.ts clusterRoutes': 75,
   'src/node/wiring/alerting.ts wireAlerting': 83,
   'src/node/worker/start_worker.ts startWorker': 115,

@@ -96,7 +96,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   ],
   'src/server/api': ['src/lib/config', 'src/lib/model'],
   'src/server/web': ['src/server/api', 'src/lib/config', 'src/server/dashboards'],
-  'src/server/access': ['src/storage/policy', 'src/server/web'],
+  'src/server/access': ['src/lib/http', 'src/storage/policy', 'src/server/web'],
   'src/tools/exporters': ['src/collect/discovery', 'src/lib/disk', 'src/server/web'],
   'src/tools/drill': ['src/server/api', 'src/lib/http', 'src/formats/remote'],
   'src/tools/compare': ['src/server/dashboards', 'src/lib/http', 'src/lib/promql', 'src/alerts/rules'],

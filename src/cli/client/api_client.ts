@@ -1,16 +1,20 @@
 /** The HTTP client with which commands call a running node, including credentials and TLS. */
 import { readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { errorText } from '../../lib/base/index.ts';
+import { errorText, systemClock } from '../../lib/base/index.ts';
 import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../../lib/config/index.ts';
 import {
   BodyBeginning,
   type HttpConnections,
+  keyDirectoryHeader,
   openDispatcher,
   requestErrorText,
   send,
   shownUrl,
+  signatureHeader,
+  signRequest,
 } from '../../lib/http/index.ts';
+import { signingKeys } from './signing_keys.ts';
 
 /** The node that a command calls. */
 export interface QueriedNode {
@@ -18,6 +22,8 @@ export interface QueriedNode {
   readonly url: string;
   /** The HTTP section of Prometheus' configuration in a file of its own, as promtool takes it. */
   readonly httpConfigFile?: string | undefined;
+  /** The cluster secret, which signs requests that change the cluster. */
+  readonly secretFile?: string | undefined;
 }
 
 export interface NodeRequest {
@@ -41,6 +47,7 @@ export interface NodeResponse {
 const connections = { perOriginMax: 8, idleMs: 5_000, connectTimeoutMs: 10_000 };
 /** A table of 65,536 shards is some 20 MB. */
 const responseBytesMax = 256 * 1024 * 1024;
+const formType = 'application/x-www-form-urlencoded';
 const lineLengthMax = 200;
 const probeDeadlineMs = 5_000;
 
@@ -53,6 +60,8 @@ export function splitUrls(text: string): string[] {
 interface Response {
   readonly status: number;
   readonly body: Buffer;
+  /** Set if the node would accept the request with a signature. */
+  readonly keyDirectory: string | undefined;
 }
 
 export class ApiClient {
@@ -61,20 +70,27 @@ export class ApiClient {
   #chosen: string | undefined;
   readonly #config: HttpClientConfig;
   readonly #connections: HttpConnections;
+  readonly #secretFile: string | undefined;
 
-  private constructor(urls: readonly string[], config: HttpClientConfig, opened: HttpConnections) {
+  private constructor(
+    urls: readonly string[],
+    config: HttpClientConfig,
+    opened: HttpConnections,
+    secretFile: string | undefined,
+  ) {
+    this.#secretFile = secretFile;
     this.#urls = urls;
     this.#config = config;
     this.#connections = opened;
   }
 
   /** Rejects if the file, or one that it names, is invalid. The caller closes the client. */
-  static async open({ url, httpConfigFile = '' }: QueriedNode): Promise<ApiClient> {
+  static async open({ url, httpConfigFile = '', secretFile }: QueriedNode): Promise<ApiClient> {
     const config = httpConfigFile === '' ? httpClient().initial() : read(httpConfigFile);
     const urls = splitUrls(url).map((one) =>
       (/^[^/]+:\d+(\/|$)/.test(one) ? `http://${one}` : one).replace(/\/$/, ''),
     );
-    return new ApiClient(urls, config, await openDispatcher(config, connections));
+    return new ApiClient(urls, config, await openDispatcher(config, connections), secretFile);
   }
 
   /** `form` is the body. Rejects with a message for the user if no response arrives in time. */
@@ -84,7 +100,7 @@ export class ApiClient {
     deadlineMs: number,
     form?: URLSearchParams,
   ): Promise<NodeResponse> {
-    const content = { headers: { 'content-type': 'application/x-www-form-urlencoded' }, body: String(form) };
+    const content = { headers: { 'content-type': formType }, body: String(form) };
     return this.request({
       method,
       path: `/api/v1/${path}`,
@@ -104,7 +120,10 @@ export class ApiClient {
   async exchange(request: NodeRequest): Promise<Response> {
     const url = this.#chosen ?? (await this.#choose(request));
     try {
-      return await this.#send(url, request);
+      const response = await this.#send(url, request);
+      const { keyDirectory } = response;
+      const keys = keyDirectory === undefined ? [] : signingKeys(this.#secretFile, keyDirectory);
+      return keys.length === 0 ? response : await this.#send(url, signed(request, keys));
     } catch (error) {
       this.#chosen = undefined;
       // A change may have been applied without a response, so only a read is repeated.
@@ -149,8 +168,13 @@ export class ApiClient {
       receive: () => body.take,
     };
     try {
-      const { status } = await send(request, this.#config, this.#connections);
-      return { status, body: body.bytes };
+      const { status, headers: received } = await send(request, this.#config, this.#connections);
+      const isRefused = request.method === 'POST' && (status === 401 || status === 403);
+      return {
+        status,
+        body: body.bytes,
+        keyDirectory: isRefused ? received[keyDirectoryHeader]?.toString() : undefined,
+      };
     } catch (error) {
       const why = timeout.aborted ? `timed out after ${deadlineMs / 1000} s` : requestErrorText(error);
       throw new Error(`no response from ${shownUrl(url)}: ${why}`, { cause: error });
@@ -165,6 +189,18 @@ export class ApiClient {
   close(): Promise<void> {
     return this.#connections.destroy();
   }
+}
+
+/** A signature covers only the URL, so a form moves there. */
+function signed({ body, headers, ...request }: NodeRequest, keys: readonly string[]): NodeRequest {
+  const { 'content-type': type, ...others } = headers ?? {};
+  const form = type === formType ? `${request.path.includes('?') ? '&' : '?'}${body}` : '';
+  const path = request.path + form;
+  return {
+    ...request,
+    path,
+    headers: { ...others, [signatureHeader]: signRequest(keys, path, systemClock.nowMs()) },
+  };
 }
 
 function read(file: string): HttpClientConfig {

@@ -28,6 +28,13 @@ export { proxyRules } from './proxy.ts';
 export { RedirectError } from './redirects.ts';
 export { Renewable, type Tokens } from './renewable.ts';
 export { requestErrorText } from './request_error.ts';
+export {
+  adminKeyFile,
+  keyDirectoryHeader,
+  requestMac,
+  signatureHeader,
+  signRequest,
+} from './request_signature.ts';
 export { basicAuthOf, urlOf } from './request_url.ts';
 export { retryAfterMs } from './retry_after.ts';
 export { readSecret } from './secret.ts';

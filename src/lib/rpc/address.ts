@@ -1,6 +1,6 @@
 /** Parses and resolves host:port addresses, with IPv6 in brackets. */
 import { lookup } from 'node:dns/promises';
-import { isIP } from 'node:net';
+import { BlockList, isIP } from 'node:net';
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { ClusterOptionError } from './errors.ts';
 
@@ -21,6 +21,16 @@ export function parseHostPort(text: string, option: string): HostPort {
 
 export const formatHostPort = ({ host, port }: HostPort): string =>
   host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
+
+const loopback = new BlockList();
+loopback.addSubnet('127.0.0.0', 8);
+loopback.addAddress('::1', 'ipv6');
+
+export const isLoopback = (host: string): boolean =>
+  host === 'localhost' || loopback.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
+
+/** `host` itself if it is a loopback address. */
+export const onLoopback = (host: string): string => (isLoopback(host) ? host : '127.0.0.1');
 
 /** All addresses of a seed; empty when its name does not resolve now. */
 export async function resolveAddresses(text: string): Promise<string[]> {

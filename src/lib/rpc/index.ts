@@ -1,4 +1,4 @@
-export { advertisedAddress, formatHostPort, parseHostPort, resolveAddresses } from './address.ts';
+export { advertisedAddress, formatHostPort, onLoopback, parseHostPort, resolveAddresses } from './address.ts';
 export { ChannelClient } from './channel/client.ts';
 export { type ChannelRequest, requestKinds } from './channel/messages.ts';
 export {

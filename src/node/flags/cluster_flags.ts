@@ -43,6 +43,7 @@ export interface ClusterFlags {
   readonly clusterMinorityWrites: 'refuse' | 'accept';
   readonly clusterOnQuorumLoss: 'notify' | 'hold';
   readonly clusterSecretFile: string;
+  readonly clusterInsecure: boolean;
   readonly clusterTlsCertFile: string;
   readonly clusterTlsKeyFile: string;
   readonly clusterTlsCaFile: string;
@@ -90,7 +91,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterListenAddress: {
     name: 'cluster.listen-address',
     group: 'Cluster',
-    help: 'Address for gRPC between nodes.',
+    help: 'Address for gRPC between nodes. A single node without a secret or TLS uses loopback instead.',
     value: 'host:port',
     initial: `0.0.0.0:${defaultPort}`,
     parse: parseAddress,
@@ -218,6 +219,13 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     initial: '',
     parse: identity,
     isFile: true,
+  },
+  clusterInsecure: {
+    name: 'cluster.insecure',
+    group: 'Cluster',
+    help: 'Listen on a network without a secret or TLS. Anyone who reaches the cluster port can read, write and delete all data.',
+    initial: false,
+    parse: parseSwitch,
   },
   clusterTlsCertFile: {
     name: 'cluster.tls-cert-file',

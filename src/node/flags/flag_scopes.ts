@@ -105,6 +105,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   clusterMinorityWrites: 'cluster',
   clusterOnQuorumLoss: 'cluster',
   clusterSecretFile: 'checked',
+  clusterInsecure: 'node',
   clusterTlsCertFile: 'node',
   clusterTlsKeyFile: 'node',
   clusterTlsCaFile: 'node',

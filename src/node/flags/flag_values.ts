@@ -44,7 +44,8 @@ export function resolveNodeFlags(
     const known = value as NodeFlags[keyof NodeFlags];
     values[key] = known;
     if (isGiven) givenNames.add(spec.name);
-    hasClusterFlags ||= isGiven && value !== '' && spec.name.startsWith('cluster.');
+    hasClusterFlags ||=
+      isGiven && value !== '' && spec.name.startsWith('cluster.') && key !== 'clusterInsecure';
     flagTexts[spec.name] = flagText(key, known);
     const notYet = spec.notYet?.(value);
     if (notYet !== undefined) notYetEffective.push(`--${spec.name}=${flagTexts[spec.name]}: ${notYet}`);

@@ -34,7 +34,7 @@ export interface ParsedNodeFlags extends NodeFlags {
   readonly flagTexts: Readonly<Record<string, string>>;
   /** The names of the flags that were set, on the command line or in the environment. */
   readonly givenNames: ReadonlySet<string>;
-  /** Whether `--kubernetes.pod` or any `--cluster.*` flag was set, on the command line or in the environment. */
+  /** Whether `--kubernetes.pod` or a `--cluster.*` flag other than `insecure` was set, on the command line or in the environment. */
   readonly hasClusterFlags: boolean;
   /** Flags in use that do nothing yet, each with a line that says so. */
   readonly notYetEffective: readonly string[];

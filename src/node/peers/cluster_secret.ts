@@ -1,6 +1,7 @@
 /** The secret that the nodes of a cluster share. */
 import { readFileSync } from 'node:fs';
 import { ClusterOptionError } from '../../lib/rpc/index.ts';
+import type { ClusterFlags } from '../flags/cluster_flags.ts';
 
 /** For a pod whose volumes an operator manages. It is not a flag, because the API shows the flags. */
 export const secretVariable = 'TORCHRING_CLUSTER_SECRET';
@@ -17,3 +18,7 @@ export function readSecret(file: string, environment: NodeJS.ProcessEnv = proces
     );
   return secret ?? '';
 }
+
+/** Whether the node's cluster ports must stay off the network. */
+export const isLoopbackOnly = (flags: ClusterFlags, secret: string): boolean =>
+  secret === '' && flags.clusterTlsCertFile === '' && !flags.clusterInsecure;

@@ -69,10 +69,10 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/cluster/verify', needs.fullViewer, async (_request, reply) =>
     sendData(reply, { nodes: await verifyCluster(started(node), false) }),
   );
-  app.post('/cluster/verify', needs.admin('verify'), async (_request, reply) =>
+  app.post('/cluster/verify', needs.clusterAdmin('verify'), async (_request, reply) =>
     sendData(reply, { nodes: await verifyCluster(started(node), true) }),
   );
-  app.post('/cluster/recover', needs.admin('recover'), async (request, reply) => {
+  app.post('/cluster/recover', needs.clusterAdmin('recover'), async (request, reply) => {
     const params = Params.of(request);
     params.checkForm();
     const isConfirmed = params.flag('confirm');
@@ -83,7 +83,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/cluster/split', needs.fullViewer, async (_request, reply) =>
     sendData(reply, await planSplit(started(node))),
   );
-  app.post('/cluster/split', needs.admin('split'), async (request, reply) => {
+  app.post('/cluster/split', needs.clusterAdmin('split'), async (request, reply) => {
     const params = Params.of(request);
     params.checkForm();
     const shards = params.text('shards') ?? '';
@@ -95,7 +95,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
     await startSplit(started(node), Number(shards));
     return reply.code(204).send();
   });
-  app.post('/cluster/maintenance', needs.admin('maintenance'), async (request, reply) => {
+  app.post('/cluster/maintenance', needs.clusterAdmin('maintenance'), async (request, reply) => {
     const params = Params.of(request);
     params.checkForm();
     const [id, forMs] = [nodeIdOf(params), maintenanceMs(params.text('for') ?? '')];
@@ -121,7 +121,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
   registerTakeoverRoute(app, node);
   for (const action of clusterActions) {
     app.route({
-      ...needs.admin(action),
+      ...needs.clusterAdmin(action),
       method: ['POST', 'PUT'],
       url: `/cluster/${action}`,
       handler: async (request, reply) => {
@@ -135,7 +135,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
 }
 
 function registerTakeoverRoute(app: FastifyInstance, node: NodeApi): void {
-  app.post('/cluster/take-over', needs.admin('take_over'), async (_request, reply) => {
+  app.post('/cluster/take-over', needs.clusterAdmin('take_over'), async (_request, reply) => {
     const { takeover } = started(node);
     if (takeover === undefined) throw new ApiError('bad_data', 'this node runs without --take-over');
     await committed(takeover.force());
@@ -161,7 +161,7 @@ function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {
     });
     return sendData(reply, gaps.list.map(viewOf));
   });
-  app.post('/cluster/gaps/accept', needs.admin('accept_gaps'), async (request, reply) => {
+  app.post('/cluster/gaps/accept', needs.clusterAdmin('accept_gaps'), async (request, reply) => {
     const params = Params.of(request);
     params.checkForm();
     const ids = params.all('id');
@@ -175,7 +175,7 @@ function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {
     await committed(change);
     return reply.code(204).send();
   });
-  app.post('/cluster/gaps/filled', needs.admin('fill_gaps'), async (request, reply) => {
+  app.post('/cluster/gaps/filled', needs.clusterAdmin('fill_gaps'), async (request, reply) => {
     const params = Params.of(request);
     params.checkForm();
     const [fromMs, toMs] = [params.requiredTimeMs('start'), params.requiredTimeMs('end')];

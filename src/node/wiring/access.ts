@@ -1,11 +1,21 @@
 /** Wires access control and tenants to the node's configuration and its Raft group. */
 
+import { resolve } from 'node:path';
 import type { ClusterNode } from '../../cluster/index.ts';
-import { type AccessControl, AuditLog, Authenticator, Sessions } from '../../server/access/index.ts';
+import { systemClock } from '../../lib/base/index.ts';
+import {
+  type AccessControl,
+  AuditLog,
+  Authenticator,
+  Sessions,
+  Signatures,
+} from '../../server/access/index.ts';
 import type { WebSettings } from '../../server/web/index.ts';
 import { agreedSection } from '../../services/limits/index.ts';
+import { ensureAdminKey } from '../access/admin_key.ts';
 import { RaftRecords } from '../access/raft_records.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
+import { readSecret } from '../peers/cluster_secret.ts';
 import type { NodeContext } from './context.ts';
 
 interface Node {
@@ -18,7 +28,11 @@ export interface NodeAccess extends AccessControl {
   readonly stop: () => void;
 }
 
-export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettings, node: Node): NodeAccess {
+export function wireAccess(
+  { clock, flags, log, settings }: NodeContext,
+  web: WebSettings,
+  node: Node,
+): NodeAccess {
   const stops: (() => void)[] = [];
   const records = <T>(space: 'session' | 'audit'): RaftRecords<T> => {
     const made = new RaftRecords<T>(space, () => node.cluster()?.raft, clock);
@@ -26,7 +40,15 @@ export function wireAccess({ clock, log, settings }: NodeContext, web: WebSettin
     return made;
   };
   const sessions = new Sessions(records('session'), clock);
+  const keys = [
+    { name: 'data directory', key: ensureAdminKey(settings.dataPath, log) },
+    { name: 'cluster secret', key: readSecret(flags.clusterSecretFile) },
+  ];
   return {
+    // A command on this machine signs with the system's time, whichever clock the node works by.
+    signatures: new Signatures(keys, systemClock),
+    keyDirectory: resolve(settings.dataPath),
+    isClusterOpen: () => flags.webEnableAdminApi || web.hasAuthentication,
     access: () => node.config().access,
     tenantLabel: () => agreedSection('tenants', node.cluster()?.raft, node.config().policy)?.label,
     sessions,

@@ -6,7 +6,7 @@ import { formatHostPort, parseHostPort } from '../../lib/rpc/index.ts';
 import { hostAndPort } from '../../server/web/index.ts';
 import type { PodPeers } from '../../services/kubernetes/index.ts';
 import { seedAddresses } from '../flags/cluster_flags.ts';
-import { readSecret } from '../peers/cluster_secret.ts';
+import { isLoopbackOnly, readSecret } from '../peers/cluster_secret.ts';
 import { version } from '../version.ts';
 import { tlsFiles } from '../worker/worker_settings.ts';
 import type { NodeContext } from './context.ts';
@@ -14,7 +14,6 @@ import type { NodeContext } from './context.ts';
 interface StartState {
   /** The address of the first HTTP listener. */
   readonly httpAddress: string;
-  readonly hasWebAuthentication: boolean;
   readonly zone: string;
   readonly configHash: string;
   readonly lostPowerSinceMs: number | undefined;
@@ -29,12 +28,13 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     flags.kubernetesStatefulSet !== '' &&
     flags.clusterExpect <= 1 &&
     settings.nodeId === `${flags.kubernetesStatefulSet}-0`;
+  const secret = readSecret(flags.clusterSecretFile);
   return {
     nodeId: settings.nodeId,
     clusterName: flags.clusterName,
-    secret: readSecret(flags.clusterSecretFile),
+    secret,
     listenAddress: flags.clusterListenAddress,
-    isLoopbackWhileAlone: state.hasWebAuthentication && !flags.hasClusterFlags,
+    isLoopbackOnly: isLoopbackOnly(flags, secret),
     advertiseAddress: flags.clusterAdvertiseAddress === '' ? undefined : flags.clusterAdvertiseAddress,
     httpAddress: reachableAddress(state.httpAddress),
     alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress),

@@ -1,7 +1,7 @@
 /** What the flags and the data directory say to the shard workers. */
 
 import { identityOf } from '../../cluster/index.ts';
-import { ClusterOptionError, type ClusterTlsFiles } from '../../lib/rpc/index.ts';
+import { ClusterOptionError, type ClusterTlsFiles, onLoopback } from '../../lib/rpc/index.ts';
 import { hostAndPort } from '../../server/web/index.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
 import { bucketSettings } from '../flags/bucket_flags.ts';
@@ -9,7 +9,7 @@ import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { defaultBudgets, memoryLimitBytes } from '../memory_budgets.ts';
-import { readSecret } from '../peers/cluster_secret.ts';
+import { isLoopbackOnly, readSecret } from '../peers/cluster_secret.ts';
 import { ledgerTable } from '../read_ledger.ts';
 import { layoutOf, openDataDirectory } from '../storage/data_directory.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
@@ -45,6 +45,8 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     isAgent: flags.isAgent,
   });
   const { nodeId, clusterName, stores } = identity;
+  const secret = readSecret(flags.clusterSecretFile);
+  const { host } = hostAndPort(flags.clusterListenAddress);
   return {
     nodeId,
     clusterName,
@@ -69,8 +71,8 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     blockCacheBytes: defaultBudgets(flags.memoryLimitBytes).blockCacheBytes,
     queryCacheBytes: flags.queryCacheBytes,
     listener: {
-      identity: identityOf({ nodeId, clusterName, secret: readSecret(flags.clusterSecretFile) }),
-      host: hostAndPort(flags.clusterListenAddress).host,
+      identity: identityOf({ nodeId, clusterName, secret }),
+      host: isLoopbackOnly(flags, secret) ? onLoopback(host) : host,
       ports: workerPorts(flags.clusterWorkerPorts, Math.min(workers, stores)),
       tls: tlsFiles(flags),
     },

@@ -1,6 +1,8 @@
 /** Applies the access file and the tenant headers to every request of a listener, and audits changes. */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError } from '../../lib/base/index.ts';
+import { keyDirectoryHeader } from '../../lib/http/index.ts';
 import { auditNotes, grantPermit, Params, plainError, type RouteAccess } from '../api/index.ts';
 import { type Access, anonymousName } from './access_file.ts';
 import type { AuditLog } from './audit_log.ts';
@@ -8,6 +10,7 @@ import type { Authenticator, Caller } from './authenticator.ts';
 import { Denial } from './denial.ts';
 import { actingFor, everybody, permitFor, type Tenancy, type User } from './permits.ts';
 import type { Sessions } from './sessions.ts';
+import type { Signatures } from './signatures.ts';
 import { hasTenantHeader, namedTenants } from './tenants.ts';
 
 export interface AccessControl {
@@ -18,6 +21,11 @@ export interface AccessControl {
   readonly authenticator: Authenticator;
   readonly sessions: Sessions;
   readonly audit: AuditLog;
+  readonly signatures: Signatures;
+  /** The absolute path of the directory with the node's admin key. */
+  readonly keyDirectory: string;
+  /** Without an access file: whether a flag lets every client change the cluster, or every client has a credential. */
+  readonly isClusterOpen: () => boolean;
 }
 
 const undeclared: RouteAccess = { role: 'admin', isScoped: false };
@@ -29,11 +37,13 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
     const { role, ...route } = request.routeOptions.config.access ?? undeclared;
     const access = control.access();
     const team = route.isForRules ? namedTeam(request) : undefined;
-    const isOpen = (access ?? team) === undefined && !hasTenantHeader(request.headers);
+    const isGuarded = route.changesCluster === true && (access !== undefined || !control.isClusterOpen());
+    const isOpen = !isGuarded && (access ?? team) === undefined && !hasTenantHeader(request.headers);
     if (request.is404 || role === 'anyone' || isOpen) return undefined;
     try {
-      const caller = access && (await control.authenticator.caller(access, request));
-      if (caller !== undefined) callers.set(request, caller);
+      const known = access && (await control.authenticator.caller(access, request));
+      const caller = isGuarded ? clusterAdmin(reply, known, control) : known;
+      if (access !== undefined && caller !== undefined) callers.set(request, caller);
       const user = caller ?? everybody;
       const acting = team === undefined ? user : actingFor(user, access, team);
       grantPermit(request, permitFor(acting, { role, ...route }, tenancyOf(request, acting, control)));
@@ -48,6 +58,23 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
     if (caller !== undefined) auditRequest(control.audit, request, caller, reply.statusCode);
     done();
   });
+}
+
+/** A caller with a credential keeps its role. Any other may sign the request. Throws Denial. */
+function clusterAdmin(reply: FastifyReply, known: Caller | undefined, control: AccessControl): Caller {
+  if (
+    known !== undefined &&
+    (known.credential !== 'none' || known.grants.some(({ role }) => role === 'admin'))
+  )
+    return known;
+  const name = control.signatures.signerOf(reply.request);
+  if (name !== undefined) return { name, grants: everybody.grants, credential: 'bearer' };
+  reply.header(keyDirectoryHeader, encodeURIComponent(control.keyDirectory));
+  if (known !== undefined) return known;
+  throw new Denial(
+    403,
+    'changing the cluster needs a credential: run "torchring cluster" on the node as its user or root, or with --cluster.secret-file. --web.enable-admin-api on the node admits every client',
+  );
 }
 
 function tenancyOf({ headers }: FastifyRequest, { grants }: User, control: AccessControl): Tenancy {

@@ -94,7 +94,8 @@ async function logIn(control: AccessControl, reply: FastifyReply, identity: Iden
 
 async function sessionView(control: AccessControl, request: FastifyRequest): Promise<object> {
   const access = control.access();
-  if (access === undefined) return { enabled: false, user: null, roles, restrictions: [] };
+  if (access === undefined)
+    return { enabled: false, user: null, roles, restrictions: [], isClusterLocked: !control.isClusterOpen() };
   const { name, grants, credential } = await control.authenticator.caller(access, request);
   const reading = grants.filter(({ role }) => includes(role, 'viewer'));
   const restrictions = reading.map(({ selectors, tenants }) =>

@@ -7,5 +7,6 @@ export { Denial } from './denial.ts';
 export { readRights } from './permits.ts';
 export { Sessions } from './sessions.ts';
 export type { SharedRecords } from './shared_records.ts';
+export { Signatures } from './signatures.ts';
 export { overlapWarnings, ruleOwners } from './teams.ts';
 export { newToken, sha256 } from './tokens.ts';

@@ -11,6 +11,8 @@ export interface RouteAccess {
   readonly isScoped: boolean;
   /** The route acts on the stored documents of one tenant, and gets `Permit.author`. */
   readonly isForRules?: boolean;
+  /** The route needs a credential even without an access file, and a signature counts as one. */
+  readonly changesCluster?: boolean;
   /** The name of the change in the audit log. */
   readonly action?: string;
 }
@@ -37,6 +39,7 @@ export const needs: {
   readonly ruleViewer: RouteOptions;
   readonly editor: (action?: string) => RouteOptions;
   readonly admin: (action?: string) => RouteOptions;
+  readonly clusterAdmin: (action: string) => RouteOptions;
 } = {
   nothing: route({ role: 'anyone', isScoped: false }),
   viewer: route({ role: 'viewer', isScoped: true }),
@@ -46,6 +49,7 @@ export const needs: {
   ruleViewer: route({ role: 'viewer', isScoped: true, isForRules: true }),
   editor: (action) => route({ role: 'editor', isScoped: true, isForRules: true, ...(action && { action }) }),
   admin: (action) => route({ role: 'admin', isScoped: false, ...(action === undefined ? {} : { action }) }),
+  clusterAdmin: (action) => route({ role: 'admin', isScoped: false, changesCluster: true, action }),
 };
 
 /** Plain data, which is passed on to workers. */

@@ -72,10 +72,10 @@ export class WebSettings {
     return this.#loaded;
   }
 
-  /** Whether clients need a password or a certificate. */
+  /** Whether clients need a password or a trusted certificate. */
   get hasAuthentication(): boolean {
     const { users, tls } = this.#loaded;
-    return Object.keys(users).length > 0 || tls?.clientAuth.startsWith('Require') === true;
+    return Object.keys(users).length > 0 || tls?.clientAuth === 'RequireAndVerifyClientCert';
   }
 
   /** Of the URLs of this node, and of others, whose web configuration is the same. Decided at start. */

@@ -1,9 +1,11 @@
 /** Real nodes, each with its files at another path, go through rounds of faults while alerts fire and clear. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Random, seededRandom } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { cluster as clusterView } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { write } from '../../stress/replication/client.ts';
 import type { SeparateNetworks } from '../../stress/replication/network.ts';
 import { ProcessCluster, type ProcessNode } from '../node/process_cluster.ts';
@@ -204,7 +206,11 @@ class Rounds {
   async #change(action: string, { id }: ProcessNode): Promise<void> {
     await until(
       `${action} ${id}`,
-      () => postJson(`${this.#healthyUrl}/api/v1/cluster/${action}?id=${id}`, {}),
+      async () => {
+        const response = await changeCluster(`${this.#healthyUrl}/api/v1/cluster/${action}?id=${id}`);
+        if (!response.ok) throw new Error(await response.text());
+        return true;
+      },
       { withinMs },
     );
   }

@@ -4,7 +4,6 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
-import { hashSync } from 'bcryptjs';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { query } from '../../harness/api.ts';
 import { Child } from '../../harness/child.ts';
@@ -17,8 +16,8 @@ import { hasOwnNetwork } from '../../stress/replication/network.ts';
 assert.ok(hasOwnNetwork, 'these tests use the default ports; run default_port.test.ts');
 
 /** A listener on 127.0.0.1 alone does not accept connections to 127.0.0.2. */
-async function listensOnAllAddresses(): Promise<boolean> {
-  const socket = connect(7946, '127.0.0.2');
+async function listensOnAllAddresses(port = 7946): Promise<boolean> {
+  const socket = connect(port, '127.0.0.2');
   return once(socket, 'connect')
     .then(
       () => true,
@@ -27,16 +26,10 @@ async function listensOnAllAddresses(): Promise<boolean> {
     .finally(() => socket.destroy());
 }
 
-test('the cluster port of a single node respects web authentication and the admin flag', async (context) => {
+test('without a secret, the cluster ports stay off the network and respect the admin flag', async (context) => {
   const nodes = new TestNodes(context);
-  const webConfig = nodes.file('web.yml', `basic_auth_users: {alice: "${hashSync('secret', 4)}"}\n`);
-  const headers = { authorization: `Basic ${btoa('alice:secret')}` };
-  const single = await nodes.start({
-    name: 'single',
-    flags: [`--web.config.file=${webConfig}`],
-    omit: ['cluster.listen-address'],
-    headers,
-  });
+  const spec = { name: 'single', omit: ['cluster.listen-address'] } as const;
+  const single = await nodes.start(spec);
   await single.ready();
   assert.equal(await listensOnAllAddresses(), false);
 
@@ -54,10 +47,29 @@ test('the cluster port of a single node respects web authentication and the admi
   }
   assert.equal((await query(joined.url, 'ledger')).data.result.length, 12);
 
-  await single.kill();
-  single.start();
-  await single.ready();
-  assert.equal(await listensOnAllAddresses(), true, 'a node with known peers stays reachable');
+  const sockets = spawnSync('ss', ['-Hltn'], { encoding: 'utf8' }).stdout;
+  const ports = [...sockets.matchAll(/:(\d+) /g)].map(([, port]) => Number(port));
+  assert.ok(ports.length >= 8, `each node has a worker port besides its three others:\n${sockets}`);
+  for (const port of ports) assert.equal(await listensOnAllAddresses(port), false, `port ${port}`);
+
+  await Promise.all([single.kill(), joined.kill()]);
+  const refusal =
+    /ended with 2.*refusing to listen on 0\.0\.0\.0:7946.*--cluster\.secret-file.*--cluster\.insecure/s;
+  await assert.rejects(single.restart(), refusal);
+  for (const [name, flag] of [
+    ['seeded', '--cluster.join=localhost:1'],
+    ['waiting', '--cluster.expect=3'],
+  ] as const)
+    await assert.rejects((await nodes.start({ ...spec, name, flags: [flag] })).ready(), refusal);
+
+  for (const given of [
+    { environment: { TORCHRING_CLUSTER_INSECURE: 'true' } },
+    { environment: { TORCHRING_CLUSTER_SECRET: 'sesame' } },
+  ]) {
+    const allowed = await nodes.start({ ...spec, ...given });
+    await allowed.waitFor('it listens on all addresses', listensOnAllAddresses);
+    await allowed.kill();
+  }
 });
 
 test('a taken port names its flag, but a node that notifies nobody starts without port 9093', async (context) => {

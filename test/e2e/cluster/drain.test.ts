@@ -1,8 +1,10 @@
 /** One of three nodes is drained, stopped and forgotten: no data is missing, and no node waits for it. */
+
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { cluster as clusterView, query, settledTime } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { spreadTargets } from '../node/main_job.ts';
 import { ProcessCluster } from '../node/process_cluster.ts';
 
@@ -22,7 +24,7 @@ async function scrapes(url: string, atSeconds: number): Promise<number | undefin
 }
 
 async function ask(url: string, action: string, id: string): Promise<number> {
-  return (await fetch(`${url}/api/v1/cluster/${action}?id=${id}`, { method: 'POST' })).status;
+  return (await changeCluster(`${url}/api/v1/cluster/${action}?id=${id}`)).status;
 }
 
 test('a drained node leaves nothing behind', async (context) => {

@@ -1,4 +1,5 @@
 /** When the compose drainer may start, delete and readmit a node: with real locks and files, and stand-ins for the nodes. */
+
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +11,9 @@ import { pino } from 'pino';
 import { ClusterApi } from '../../../docker/drainer/cluster_api.ts';
 import { Drainer } from '../../../docker/drainer/drainer.ts';
 import { Slot } from '../../../docker/drainer/slot.ts';
+import { systemClock } from '../../../src/lib/base/index.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import { Signatures } from '../../../src/server/access/index.ts';
 import { testDirectory } from '../../harness/nodes.ts';
 
 const skip = process.platform !== 'linux';
@@ -29,9 +32,11 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
 
   const cluster = { status: 'active', voters: ['node-1', 'node-2'], isInSync: true, changes: [] as string[] };
   const [port = 0] = await freePorts(1);
+  const signatures = new Signatures([{ name: 'secret', key: 'sesame' }], systemClock);
   const server = createServer(({ method, url = '', headers }, response) => {
     if (url.startsWith('/api/') && headers.authorization !== 'Bearer admin-token') response.statusCode = 401;
-    if (method === 'POST') cluster.changes.push(url.replace('/api/v1/cluster/', ''));
+    if (method === 'POST' && signatures.signerOf({ url, headers }) === 'secret')
+      cluster.changes.push(url.replace('/api/v1/cluster/', ''));
     if (url === '/-/in-sync' && !cluster.isInSync) response.statusCode = 503;
     const members = [{ id: 'node-2', status: cluster.status }];
     const data = {
@@ -47,7 +52,7 @@ async function setUp(context: TestContext, how: 'stopped' | 'killed') {
   context.after(() => server.close().closeAllConnections());
 
   let nowMs = 0;
-  const api = new ClusterApi(`http://127.0.0.1:${port}`, 'admin-token');
+  const api = new ClusterApi(`http://127.0.0.1:${port}`, () => 'sesame', 'admin-token');
   const drainer = new Drainer({
     volume,
     program,

@@ -1,4 +1,5 @@
 /** Delta metrics are sent to the nodes in turn while the only replica of their shards moves. */
+
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,6 +8,7 @@ import { encodeRemoteWrite } from '../../../src/formats/remote/testing/encode_wr
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { batchOf } from '../../../src/storage/tsdb/testing/fixtures.ts';
 import { cluster, query } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { startCluster, testDirectory } from '../../harness/nodes.ts';
 
 const services = 16;
@@ -84,7 +86,7 @@ test('totals of OTLP deltas depend neither on the receiving node nor on moves of
     return (await cluster(first.url)).placement.length === services;
   });
   await sendNext();
-  const drain = await fetch(`${first.url}/api/v1/cluster/drain?id=${second.id}`, { method: 'POST' });
+  const drain = await changeCluster(`${first.url}/api/v1/cluster/drain?id=${second.id}`);
   assert.equal(drain.status, 204, await drain.text());
   await sendUntil('the node is drained', ({ status }) => status === 'drained');
   await sendNext();

@@ -1,10 +1,12 @@
 /** Three node processes, one damaged disk after another. No query may return less than was written without saying so. */
+
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, readFileSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { cutOff, flipBit, largestFile, overwrite, quarantinedName } from './damage.ts';
 import { count, ProbeCluster, untilProblem, verify } from './probe_cluster.ts';
@@ -135,7 +137,7 @@ test(
     node.start();
     await assertRepaired(node, 'raft_log_quarantined');
     await until('it leads', async () => {
-      await fetch(`${node.url}/api/v1/cluster/transfer?id=${node.id}`, { method: 'POST' });
+      await changeCluster(`${node.url}/api/v1/cluster/transfer?id=${node.id}`);
       return (await node.view()).leader === node.id || undefined;
     });
     assert.equal((await node.view()).controlGroup?.id, controlGroup?.id);

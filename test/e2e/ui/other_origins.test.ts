@@ -31,6 +31,7 @@ test('pages of other origins', { skip: withoutBrowser }, async (context) => {
   const routing = nodes.file('alertmanager.yml', 'route: {receiver: none}\nreceivers: [{name: none}]\n');
   const flags = [
     '--web.enable-lifecycle',
+    '--web.enable-admin-api',
     '--web.cors.origin=http://trusted\\.test:\\d+',
     `--alertmanager.config.file=${routing}`,
   ];

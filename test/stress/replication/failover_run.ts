@@ -2,11 +2,13 @@
  * `node test/stress/replication/failover_run.ts [--nodes N] [--faults NAME,...]`: prints what each fault costs real nodes that
  * scrape 24 targets every second while a client writes to one of them. `lost` includes the scrapes that a killed node had in flight.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import type { ProcessNode } from '../../e2e/node/process_cluster.ts';
 import { cluster as clusterView } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { write } from './client.ts';
 import { FailoverCluster } from './failover.ts';
 import { Ledger } from './ledger.ts';
@@ -34,14 +36,14 @@ const faults: Readonly<Record<string, Fault>> = {
     (node) => node.resume(),
   ),
   drain: async ({ id }, { url }) => {
-    await fetch(`${url}/api/v1/cluster/drain?id=${id}`, { method: 'POST' });
+    await changeCluster(`${url}/api/v1/cluster/drain?id=${id}`);
     await until(
       `${id} is drained`,
       async () =>
         (await clusterView(url)).members.find((member) => member.id === id && member.status === 'drained'),
       { withinMs: drainMs },
     );
-    await fetch(`${url}/api/v1/cluster/undrain?id=${id}`, { method: 'POST' });
+    await changeCluster(`${url}/api/v1/cluster/undrain?id=${id}`);
   },
   'kill-all': async () => {
     await Promise.all(cluster.processes.nodes.map((node) => node.kill()));

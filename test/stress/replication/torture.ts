@@ -3,12 +3,14 @@
  * says has to hold every sample that was acknowledged before it was asked for, once; and after each round every node
  * has to give such a result.
  */
+
 import { delay, type Random, seededRandom, systemClock } from '../../../src/lib/base/index.ts';
 import { pick } from '../../../src/lib/base/testing/pick.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { targetCount, untilUp } from '../../e2e/node/main_job.ts';
 import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
 import { type ClusterResponse, cluster as clusterView } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { countTargets, samplesSince, write } from './client.ts';
 import { Ledger } from './ledger.ts';
 import { hasOwnNetwork, SeparateNetworks } from './network.ts';
@@ -246,7 +248,7 @@ class Torture {
       until(
         `${action} ${id}`,
         async () => {
-          const { status } = await fetch(`${url}/api/v1/cluster/${action}?id=${id}`, { method: 'POST' });
+          const { status } = await changeCluster(`${url}/api/v1/cluster/${action}?id=${id}`);
           return status === 204 ? true : undefined;
         },
         { withinMs: drainMs },

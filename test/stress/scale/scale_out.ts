@@ -3,11 +3,13 @@
  * result may lack an acknowledged sample without a warning, and the transfers may not greatly exceed the data
  * that has to move.
  */
+
 import { delay, systemClock } from '../../../src/lib/base/index.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { LabelsBuilder, type WriteBatch, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
 import { ProcessCluster, type ProcessNode } from '../../e2e/node/process_cluster.ts';
 import { cluster as clusterView, query } from '../../harness/api.ts';
+import { changeCluster } from '../../harness/cluster_change.ts';
 import { samplesSince, write } from '../replication/client.ts';
 import { Ledger } from '../replication/ledger.ts';
 
@@ -205,7 +207,7 @@ class ScaleOut {
       await until(
         `${id} is to be drained`,
         async () => {
-          const { status } = await fetch(`${url}/api/v1/cluster/drain?id=${id}`, { method: 'POST' });
+          const { status } = await changeCluster(`${url}/api/v1/cluster/drain?id=${id}`);
           return status === 204 ? true : undefined;
         },
         { withinMs: changeMs },

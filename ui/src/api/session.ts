@@ -15,6 +15,8 @@ export interface Session {
   teamSelectors?: Record<string, string>;
   /** The policy has a tenant label. */
   hasTenants?: boolean;
+  /** Nobody can log in, and only a signed command may change the cluster. */
+  isClusterLocked?: boolean;
   hasPasswords?: boolean;
   hasOidc?: boolean;
 }

@@ -12,7 +12,7 @@ import {
 import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type LucideIcon, Search } from 'lucide-react';
 import { type ReactNode, useState } from 'react';
-import { type Role, useMay } from '../api/session.ts';
+import { type Role, useMay, useSession } from '../api/session.ts';
 import { formatCount } from '../lib/format.ts';
 import { anchoredRegex, parseFilter } from '../lib/matchers.ts';
 import { Notice } from './feedback.tsx';
@@ -138,13 +138,16 @@ interface ConfirmProps {
   action: () => Promise<unknown>;
   /** The button is hidden from users without this role. */
   needs?: Role;
+  /** The arguments of `torchring cluster` that do the same, for a node that takes no such change from a browser. */
+  command?: string;
   /** What the action will do. */
   children: ReactNode;
 }
 
 /** Asks before it acts, shows a refusal in the dialog, and refreshes the page's data afterwards. */
-export function ConfirmButton({ label, title, action, needs = 'admin', children }: ConfirmProps) {
+export function ConfirmButton({ label, title, action, needs = 'admin', command, children }: ConfirmProps) {
   const isAllowed = useMay(needs);
+  const isLocked = useSession().isClusterLocked === true && command !== undefined;
   const [isOpen, setOpen] = useState(false);
   const client = useQueryClient();
   const mutation = useMutation({
@@ -167,6 +170,16 @@ export function ConfirmButton({ label, title, action, needs = 'admin', children 
       <Modal opened={isOpen} onClose={() => setOpen(false)} title={title} centered>
         <Stack>
           <div>{children}</div>
+          {isLocked && (
+            <Notice tone="warn" title="Run this on a node">
+              <p>
+                <code>torchring cluster {command}</code>
+              </p>
+              <p>
+                In a browser, this needs an admin's login or <code>--web.enable-admin-api</code>.
+              </p>
+            </Notice>
+          )}
           {mutation.error && (
             <Notice tone="bad" title="The request failed">
               {mutation.error.message}
@@ -179,6 +192,7 @@ export function ConfirmButton({ label, title, action, needs = 'admin', children 
             <Button
               variant="filled"
               color="red.9"
+              disabled={isLocked}
               loading={mutation.isPending}
               onClick={() => mutation.mutate()}
             >

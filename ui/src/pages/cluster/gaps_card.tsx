@@ -47,7 +47,12 @@ function GapRow({ gap: { id, cause, description, lost, minTime, maxTime, shards 
           <code>{id}</code>
         </p>
       </div>
-      <ConfirmButton label="Accept" title={`Accept gap ${id}?`} action={accept}>
+      <ConfirmButton
+        label="Accept"
+        title={`Accept gap ${id}?`}
+        action={accept}
+        command={`gaps --accept ${id}`}
+      >
         The samples stay missing, and results for that time no longer warn of it.
       </ConfirmButton>
     </div>

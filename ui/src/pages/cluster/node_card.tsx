@@ -91,6 +91,7 @@ function NodeAction({ member }: { member: Member }) {
   const props = (label: string) => ({
     label,
     title: `${label} ${id}?`,
+    command: `${label.toLowerCase()} ${id}`,
     action: () => post(`cluster/${label.toLowerCase()}`, { id }),
   });
   if (!isUp(member)) {

@@ -21,7 +21,7 @@ export function TakeoverCard({ takeover }: { takeover: Takeover }) {
           {percent !== null && percent < 100 && <Progress aria-label="History imported" value={percent} />}
         </Stack>
         {isBeforeTakeover(takeover) && (
-          <ConfirmButton label="Take over now" title="Take over now?" action={goAhead}>
+          <ConfirmButton label="Take over now" title="Take over now?" action={goAhead} command="take-over">
             Rules start without the history, jobs or rule groups that are still missing. That can cause false
             pages, or miss real ones.
           </ConfirmButton>
