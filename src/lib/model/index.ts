@@ -231,5 +231,6 @@ export { durationMaxMs, formatDuration, parseDuration, parseSignedDuration } fro
 export { parseGoBool } from './text/go_bool.ts';
 export { formatFloat, formatFloatE, formatFloatG, formatFloatJson, parseFloatText } from './text/numbers.ts';
 export { quoteGo } from './text/quote.ts';
+export { decodeBytes } from './text/stray_bytes.ts';
 export { decodeUtf8, TextCache } from './text/text_cache.ts';
 export { unescapeGo } from './text/unquote.ts';

@@ -2,8 +2,7 @@
  * Literals of the language: strings with Go's escapes ("Rune literals" and "String literals" of the Go
  * specification, as PromQL takes them) and numbers.
  */
-import { isUtf8 } from 'node:buffer';
-import { quoteGo, unescapeGo } from '../model/index.ts';
+import { decodeBytes, quoteGo, unescapeGo } from '../model/index.ts';
 
 /** The value of a quoted literal (double, single or back quotes), or undefined when it is malformed. */
 export function unquote(literal: string): string | undefined {
@@ -15,27 +14,6 @@ export function unquote(literal: string): string | undefined {
   if (!body.includes('\\')) return body.includes('\n') ? undefined : body;
   const bytes = unescapeGo(body, quote);
   return bytes === undefined ? undefined : decodeBytes(Buffer.from(bytes));
-}
-
-/**
- * Text from bytes that escapes may have made no UTF-8: a stray byte is held as the lone surrogate U+DC00 + byte
- * (as Python's surrogateescape does), which no valid name or value contains.
- */
-function decodeBytes(bytes: Buffer): string {
-  if (isUtf8(bytes)) return bytes.toString('utf8');
-  let text = '';
-  let at = 0;
-  while (at < bytes.length) {
-    const length = [1, 2, 3, 4].find(
-      (size) => at + size <= bytes.length && isUtf8(bytes.subarray(at, at + size)),
-    );
-    text +=
-      length === undefined
-        ? String.fromCharCode(0xdc00 + (bytes[at] as number))
-        : bytes.toString('utf8', at, at + length);
-    at += length ?? 1;
-  }
-  return text;
 }
 
 /** Quotes as Go's strconv.Quote does, held bytes as `\x` escapes. */
