@@ -10,7 +10,7 @@ import { expectedVersion } from '../documents.ts';
 import { parseLabelsParam } from '../labels_param.ts';
 import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
-import { type PermittedAlertmanager, silencesMatching, withPermit } from './permitted.ts';
+import { silencesMatching, withPermit } from './permitted.ts';
 import { SchemaError, sendValue } from './respond.ts';
 
 const trueWords: ReadonlySet<string> = new Set([
@@ -106,7 +106,7 @@ async function unlessNotFound(reply: FastifyReply, act: () => Promise<FastifyRep
  * or filter, and 404 without a body for an unknown silence.
  */
 export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend): void {
-  const backend = (request: FastifyRequest): PermittedAlertmanager => withPermit(all, permitOf(request));
+  const backend = (request: FastifyRequest, version?: string) => withPermit(all, permitOf(request), version);
   // The responses have no field for warnings.
   const catchUp = async (reply: FastifyReply, copy: 'silences' | 'notifications'): Promise<void> => {
     const params = Params.of(reply.request);
@@ -155,8 +155,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     return sendValue(reply, wantedSilences(await backend(request).silences(params.all('filter')), params));
   });
   app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
-    const permitted = withPermit(all, permitOf(request), expectedVersion(request) || undefined);
-    const posted = await permitted.postSilence(silenceBody(request));
+    const posted = await backend(request, expectedVersion(request)).postSilence(silenceBody(request));
     auditNotes.set(request, { subject: posted.silenceID });
     return sendValue(reply, posted);
   });
