@@ -4,7 +4,8 @@ import type { ProblemCode } from './problem_kinds.ts';
 
 export interface Problem {
   readonly code: ProblemCode;
-  readonly severity: 'warning' | 'error';
+  /** A note is only listed. It fires no alert, and the cluster is still well. */
+  readonly severity: 'note' | 'warning' | 'error';
   /** What is wrong, and with what. The remedy belongs to the code. */
   readonly message: string;
 }

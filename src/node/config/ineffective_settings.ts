@@ -1,30 +1,44 @@
 /** Lists flags and settings that have no effect among the node's problems, which `cluster status` shows. */
-import { Problems, type Registry } from '../../lib/base/index.ts';
+import { type Problem, Problems, type Registry } from '../../lib/base/index.ts';
 import { featuresWithoutEffect } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { ineffectiveOperatorFlags } from '../flags/kubernetes_flags.ts';
 import type { ConfigReloader } from './config_reloader.ts';
 
-/** The problem list is limited per code, so further settings share one entry. */
-const separateEntriesMax = 19;
+/** The problem list is limited per code, so further settings share one entry for each severity. */
+const separateEntriesMax = 9;
+
+/** Settings that only tune Prometheus or Alertmanager, and definitions that nothing uses. Any other may be a mistake. */
+const harmless = [
+  /^--[\w.-]+: accepted for compatibility/,
+  /^(section )?(runtime\.gogc|storage\.tsdb\.(chunk_encoding|stale_series_compaction_threshold)) has no effect/,
+  /^OpenMetricsText2/,
+  /^section (tracing|event_recorder) of the Alertmanager/,
+  /^(receiver|time interval) .* has no effect: no route (leads to|uses) it$/,
+];
+
+function problemsOf(severity: Problem['severity'], all: readonly string[]): Problem[] {
+  const [messages, rest] = [all.slice(0, separateEntriesMax), all.slice(separateEntriesMax)];
+  if (rest.length > 0) messages.push(rest.join('; '));
+  return messages.map((message) => ({ code: 'setting_without_effect', severity, message }));
+}
 
 export function reportIneffectiveSettings(
   registry: Registry,
   flags: ParsedNodeFlags,
-  reloader: ConfigReloader,
+  reloader: Pick<ConfigReloader, 'warnings'>,
 ): void {
   const features = featuresWithoutEffect(flags.enableFeatures).map(
     (name) => `--enable-feature=${name} has no effect`,
   );
   Problems.of(registry).watch(() => {
-    const messages = [
-      ...reloader.warnings,
-      ...flags.notYetEffective,
-      ...features,
-      ...ineffectiveOperatorFlags(flags),
+    const { note = [], warning = [] } = Object.groupBy(
+      [...reloader.warnings, ...flags.notYetEffective, ...ineffectiveOperatorFlags(flags)],
+      (message) => (harmless.some((pattern) => pattern.test(message)) ? 'note' : 'warning'),
+    );
+    return [
+      ...problemsOf('warning', warning),
+      ...problemsOf('note', [...note, ...features, ...flags.ignoredInPod]),
     ];
-    const rest = messages.splice(separateEntriesMax);
-    if (rest.length > 0) messages.push(rest.join('; '));
-    return messages.map((message) => ({ code: 'setting_without_effect', severity: 'warning', message }));
   });
 }

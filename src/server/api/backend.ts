@@ -257,11 +257,13 @@ export interface StatusProblem extends Pick<Problem, 'code' | 'severity'> {
 }
 
 export interface Verdict {
-  readonly state: 'ok' | Problem['severity'];
+  readonly state: 'ok' | 'warning' | 'error';
   /** `all is well`, or the numbers of errors and warnings. */
   readonly summary: string;
   /** Errors first. */
   readonly problems: readonly StatusProblem[];
+  /** What needs no action. Absent if there is none. */
+  readonly notes?: readonly StatusProblem[];
 }
 
 export interface ClusterOverview extends ClusterLayout {

@@ -51,6 +51,18 @@ test('the verdict is ok only without any problem, including warnings', () => {
   });
 });
 
+test('a note is listed, and all is well', () => {
+  const problems = [
+    { node: 'a', code: 'setting_without_effect', severity: 'note', message: 'Idle' },
+  ] as const;
+  const { notes, ...rest } = verdict({ problems });
+  assert.deepEqual(rest, { state: 'ok', summary: 'all is well', problems: [] });
+  assert.deepEqual(
+    notes?.map(({ reason }) => reason),
+    ['Idle'],
+  );
+});
+
 test('errors come first, and a code of a later release is shown too', () => {
   const problems = [{ node: 'b', code: 'later' as ProblemCode, severity: 'error', message: 'New' }] as const;
   const { state, summary, problems: listed } = verdict({ ...withC({ state: 'suspect' }), problems });

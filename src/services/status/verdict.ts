@@ -14,12 +14,13 @@ export function verdictOf(facts: ClusterFacts): Verdict {
     explained(same[0] as Problem, 'node', [...new Set(same.map(({ node }) => node))]),
   );
   const all = withCpuShortage([...ofCluster, ...ofNodes], facts);
-  const { error = [], warning = [] } = Object.groupBy(all, ({ severity }) => severity);
+  const { error = [], warning = [], note } = Object.groupBy(all, ({ severity }) => severity);
   const counts = Object.entries({ error, warning })
     .filter(([, { length }]) => length > 0)
     .map(([name, { length }]) => `${length} ${name}${length === 1 ? '' : 's'}`);
   const problems = [...error, ...warning];
-  return { state: problems[0]?.severity ?? 'ok', summary: counts.join(', ') || 'all is well', problems };
+  const state = error.length > 0 ? 'error' : warning.length > 0 ? 'warning' : 'ok';
+  return { state, summary: counts.join(', ') || 'all is well', problems, ...(note && { notes: note }) };
 }
 
 /** The problems that show that work is late. */

@@ -38,8 +38,11 @@ test('parts of many heads are stored at once only if all of them fit', async () 
   assert.deepEqual(await afterMessages(400), { usedMebibytes: 460, atOnce: 1 });
 });
 
-test('the status shows a paused transfer until the leader gives its replica to another node', async () => {
-  const shards = [{ replicas: ['a', 'b'] }, { replicas: ['a', 'b'] }];
+test('the status shows a paused transfer until the leader gives its replica to another node, as an error unless it only balances', async () => {
+  const shards = [
+    { replicas: ['a', 'b'], inSync: ['a', 'c'] },
+    { replicas: ['a', 'b'], inSync: ['a'] },
+  ];
   const [clock, registry] = [new VirtualClock(), new Registry()];
   const guard = new TransferGuard({
     view: { self: 'b', table: { shards } } as never,
@@ -52,10 +55,11 @@ test('the status shows a paused transfer until the leader gives its replica to a
   const codes = () =>
     Problems.of(registry)
       .list()
-      .map(({ code }) => code);
+      .map(({ code, severity }) => `${severity} ${code}`);
   for (const shard of [0, 1]) assert.equal(await guard.admits(shard, 'starting'), false);
-  shards[1] = { replicas: ['a', 'c'] };
-  assert.deepEqual(codes(), ['replicas_refused']);
-  shards[0] = { replicas: ['a', 'c'] };
+  assert.deepEqual(codes(), ['error replicas_refused']);
+  shards[1] = { replicas: ['a', 'c'], inSync: ['a'] };
+  assert.deepEqual(codes(), ['note replicas_refused']);
+  shards[0] = { replicas: ['a', 'c'], inSync: ['a', 'c'] };
   assert.deepEqual(codes(), []);
 });

@@ -2,6 +2,7 @@
  * Pauses incoming shard transfers before they fill the disk or the memory. The leader plans only replicas that fit, but
  * its sizes are estimates, and a handoff goes to the shard's owner whatever its size.
  */
+import { isBalancingTo } from '../../cluster/index.ts';
 import {
   type Clock,
   Entrance,
@@ -101,9 +102,12 @@ export class TransferGuard {
       const { owner, replicas = [] } = view.table.shards[shard] ?? {};
       return clock.monotonicMs() - atMs <= shownMs && [owner, ...replicas].includes(view.self);
     };
-    const refusal = this.#refusals.entries().find(isPaused)?.[1];
+    const paused = [...this.#refusals].filter(isPaused);
+    const refusal = paused[0]?.[1];
     if (refusal === undefined) return [];
     const message = `The node has too little ${refusal.lacking} for the shards that are being transferred to it, so the transfers are paused`;
-    return [{ code: 'replicas_refused', severity: 'error', message }];
+    // A shard that only moves keeps all its replicas meanwhile.
+    const isForBalance = paused.every(([shard]) => isBalancingTo(view.table.shards[shard], view.self));
+    return [{ code: 'replicas_refused', severity: isForBalance ? 'note' : 'error', message }];
   }
 }

@@ -218,6 +218,7 @@ export interface Verdict {
     reason: string;
     remedy: string;
   }[];
+  notes?: { nodes: string[]; reason: string }[];
 }
 
 export interface Takeover {

@@ -108,7 +108,9 @@ async function waitUntilDrained(client: ApiClient, nodeId: string, output: Clust
       throw new Error(`${nodeId} is ${member?.status ?? 'gone'}, not draining`);
     const needed = shards.filter((one) => named(one).includes(nodeId)).map(({ shard }) => shard);
     const time = timeLeft(movements.filter(({ shard }) => needed.includes(shard)));
-    const obstacle = verdict.problems.find(({ code }) => code === 'replicas_refused');
+    const obstacle = [...verdict.problems, ...(verdict.notes ?? [])].find(
+      ({ code }) => code === 'replicas_refused',
+    );
     const text =
       needed.length === 0 && member.hasUnlistedData
         ? `${nodeId} has yet to pass on the samples that it stored without a quorum`

@@ -34,6 +34,7 @@ export function statusText(view: ClusterOverview, nowMs: number): string {
   return [
     `${name}: ${verdict.summary}`,
     ...verdict.problems.flatMap(problemLines),
+    ...(verdict.notes ?? []).flatMap(problemLines),
     '',
     summary,
     ...takeoverLines(view),
@@ -61,7 +62,8 @@ function prometheusFileLines(members: readonly ClusterMemberView[]): string[] {
 export function problemLines({ severity, scope, nodes, reason, code, remedy }: StatusProblem): string[] {
   const reporters = scope === 'node' ? ` (${nodes.join(', ')})` : '';
   // A reason may quote the response of another server, which must not control the terminal.
-  return [`  ${severity}${reporters}: ${reason.replace(/\p{Cc}+/gu, ' ')} [${code}]`, `    ${remedy}`];
+  const line = `  ${severity}${reporters}: ${reason.replace(/\p{Cc}+/gu, ' ')} [${code}]`;
+  return severity === 'note' ? [line] : [line, `    ${remedy}`];
 }
 
 export function membersText({ members, leader, controlGroup }: ClusterOverview, nowMs: number): string {

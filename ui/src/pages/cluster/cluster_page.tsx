@@ -73,6 +73,15 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
   return (
     <>
       <Problems cluster={cluster} isCurrent={isCurrent} />
+      {cluster.verdict.notes && (
+        <Notice tone="neutral" title="Notes">
+          {cluster.verdict.notes.map(({ nodes, reason }) => (
+            <p key={reason}>
+              {reason} ({nodes.join(', ')})
+            </p>
+          ))}
+        </Notice>
+      )}
       {cluster.takeover && <TakeoverCard takeover={cluster.takeover} />}
       <div className="node-cards">
         {nodes.map((node) => (
