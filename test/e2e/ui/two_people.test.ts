@@ -44,7 +44,10 @@ describe('two people', { skip: withoutBrowser }, () => {
   let browser: Browser;
 
   async function fire(alertname: string): Promise<{ fingerprint: string; startsAt: string }> {
-    await until('the post of an alert', async () => (await post(first, 'alerts', [{ labels: { alertname } }])).ok);
+    await until(
+      'the post of an alert',
+      async () => (await post(first, 'alerts', [{ labels: { alertname } }])).ok,
+    );
     const [alert] = await get<{ fingerprint: string; startsAt: string }[]>(
       first,
       `alerts?filter=alertname="${alertname}"`,
@@ -58,6 +61,8 @@ describe('two people', { skip: withoutBrowser }, () => {
     const routes = nodes.file('am.yml', '{route: {receiver: none}, receivers: [{name: none}]}');
     const flags = [`--alertmanager.config.file=${routes}`, '--cluster.shards=4'];
     [first, second] = (await nodes.addCluster(2, () => ({ flags }))) as [TestNode, TestNode];
+    await Promise.all([first.restart(), second.restart()]);
+    await first.replicated(2);
     browser = await launchBrowser();
   });
   after(async () => {
