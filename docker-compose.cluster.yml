@@ -68,7 +68,7 @@ services:
       - --web.enable-dashboards-api=${TORCHRING_DASHBOARDS_API:-false}
       - --web.enable-rules-api=${TORCHRING_RULES_API:-false}
     # Each container takes a free port of this range.
-    ports: ["${TORCHRING_NODE_PORTS:-9091-9100}:9090"]
+    ports: ["${TORCHRING_BIND_ADDRESS:-127.0.0.1}:${TORCHRING_NODE_PORTS:-9091-9100}:9090"]
     healthcheck: *ready
     stop_grace_period: 30s
 
@@ -76,7 +76,7 @@ services:
     <<: *torchring
     build: docker/proxy
     image: ${TORCHRING_IMAGE:-torchring}-proxy
-    ports: ["${TORCHRING_PORT:-9090}:9090"]
+    ports: ["${TORCHRING_BIND_ADDRESS:-127.0.0.1}:${TORCHRING_PORT:-9090}:9090"]
     volumes: ["./deploy/compose:/etc/haproxy:ro"]
     # During an upgrade from 0.1.0, a node has port 9090 until it is replaced.
     depends_on: [node]
@@ -103,7 +103,7 @@ services:
   inbox:
     <<: *demo
     entrypoint: [node, /app/docker/demo/inbox.ts, /targets/demo.json]
-    ports: ["${TORCHRING_INBOX_PORT:-127.0.0.1:8080}:8080"]
+    ports: ["127.0.0.1:${TORCHRING_INBOX_PORT:-8080}:8080"]
     volumes: ["demo-targets:/targets"]
 
   probe:
@@ -120,7 +120,7 @@ services:
     image: grafana/grafana:12.1.0
     profiles: [grafana]
     restart: unless-stopped
-    ports: ["${TORCHRING_GRAFANA_PORT:-127.0.0.1:3000}:3000"]
+    ports: ["${TORCHRING_GRAFANA_BIND_ADDRESS:-127.0.0.1}:${TORCHRING_GRAFANA_PORT:-3000}:3000"]
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/torchring/dashboards/torchring.json

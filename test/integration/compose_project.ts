@@ -65,9 +65,9 @@ export class ComposeProject {
       COMPOSE_PROJECT_NAME: this.name,
       TORCHRING_IMAGE: image,
       TORCHRING_NODES: '3',
-      TORCHRING_PORT: `127.0.0.1:${port}`,
-      TORCHRING_NODE_PORTS: '127.0.0.1:',
-      TORCHRING_INBOX_PORT: '127.0.0.1:',
+      TORCHRING_PORT: String(port),
+      TORCHRING_NODE_PORTS: '0',
+      TORCHRING_INBOX_PORT: '0',
     };
     // By default a container has the CPU weight of one thread, and a node has at least two.
     const node = { volumes: [`${this.deploy}:/etc/torchring:ro`], cpu_shares: nodeCpuShares };
