@@ -134,6 +134,7 @@ class WorkerBehavior implements Behavior<Message> {
       rules: state.history,
       hasQuorum: hasTable && view.hasQuorum,
       othersRetentionMs: state.othersRetentionMs,
+      agreedRetentionMs: state.agreedRetentionMs,
       allowsLongBlocks: hasTable,
     });
     this.#parts.queries.retention.setEntries(state.history?.retention);

@@ -22,7 +22,7 @@ interface Deps {
 export class PlacementReporter {
   readonly #nodeId: string;
   readonly #deps: Deps;
-  #wanted: { readonly rules: readonly PlacementRule[]; readonly keptMs: number } | undefined;
+  #wanted: { readonly rules: readonly PlacementRule[]; readonly keptMs: () => number } | undefined;
   readonly #proposer: VoteProposer;
   /** The rules that were logged last. */
   #logged = 0;
@@ -34,8 +34,8 @@ export class PlacementReporter {
   }
 
   /** What the configuration says, in the order of jobs and labels. `keptMs`: how long samples are kept; Infinity: for ever. */
-  configure(rules: readonly PlacementRule[], keptMs: number): void {
-    this.#wanted = { rules, keptMs: Math.min(Math.floor(keptMs), Number.MAX_SAFE_INTEGER) };
+  configure(rules: readonly PlacementRule[], keptMs: () => number): void {
+    this.#wanted = { rules, keptMs };
     this.check();
   }
 
@@ -61,7 +61,7 @@ export class PlacementReporter {
     const state = this.#deps.state();
     if (this.#wanted === undefined || state === undefined) return undefined;
     if (!castsVote(state.members, this.#nodeId)) return undefined;
-    const { keptMs } = this.#wanted;
+    const keptMs = Math.min(Math.floor(this.#wanted.keptMs()), Number.MAX_SAFE_INTEGER);
     const rules = withSpreadRules(this.#wanted.rules, spreadRules(state.entries('policy')));
     const since = state.table?.placement?.since ?? 0;
     const told = state.placement.reportOf(this.#nodeId);

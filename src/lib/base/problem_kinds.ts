@@ -175,7 +175,7 @@ export const problemKinds = {
   history_change_pending: {
     title: 'Change of retention or downsampling pending',
     remedy:
-      'Run "torchring check policy FILE --url=…" to see what it removes. To keep those samples, load a policy that retains them.',
+      'To keep the samples, restore the retention time or the policy. "torchring check policy FILE --url=…" shows what a policy removes.',
   },
   setting_without_effect: {
     title: 'Setting without effect',

@@ -54,7 +54,7 @@ class World {
                 }) as unknown as Member,
             ),
         },
-        placement: { configure: (...placement) => this.placements.push(placement) },
+        placement: { configure: (rules, keptMs) => this.placements.push([rules, keptMs()]) },
         events: {
           subscribe: (hooks) => {
             this.hooks = hooks;

@@ -205,15 +205,13 @@ export class ConfigApplier {
       .filter(({ placementLabels }) => placementLabels.length > 0)
       .map(({ jobName, placementLabels }) => ({ job: jobName, labels: placementLabels }))
       .sort((a, b) => compareBytes(a.job, b.job));
-    const retentionMs = longestKeptMs(
-      storageSettings(storage, this.#flags, policy),
-      this.#parts.cluster.raft,
-    );
-    // Blocks outlive the retention by up to a tenth of it.
-    this.#parts.cluster.placement.configure(
-      rules,
-      retentionMs > 0 ? retentionMs + Math.ceil(retentionMs / 10) : Number.POSITIVE_INFINITY,
-    );
+    const { cluster, clock } = this.#parts;
+    const settings = storageSettings(storage, this.#flags, policy);
+    cluster.placement.configure(rules, () => {
+      const retentionMs = longestKeptMs(settings, cluster.raft, clock.nowMs());
+      // Blocks outlive the retention by up to a tenth of it.
+      return retentionMs > 0 ? retentionMs + Math.ceil(retentionMs / 10) : Number.POSITIVE_INFINITY;
+    });
   }
 
   /** Updates workers that run another configuration: they started meanwhile, or accepted one that others refused. */

@@ -39,7 +39,7 @@ export class ConfigSource {
    * Rejects with ConfigError, or an Error that names a file which can't be read. An automatic load also rejects a file
    * that has become empty: that is valid, and drops all that the file had, but usually its writer has failed or not finished.
    */
-  async load({ isAutomatic = false } = {}): Promise<LoadedConfig> {
+  async load({ isAutomatic = false }: { isAutomatic?: boolean } = {}): Promise<LoadedConfig> {
     const reader = new WatchedReader(this.#files);
     try {
       const config = await loadConfig(this.#paths, reader, this.#enabledFeatures, this.#environment);

@@ -15,6 +15,7 @@ import {
 } from '../../cluster/index.ts';
 import type { Clock, Logger, Problem } from '../../lib/base/index.ts';
 import { formatDuration } from '../../lib/model/index.ts';
+import { retentionUpdate } from '../../services/limits/index.ts';
 import { flagScopes } from '../flags/flag_scopes.ts';
 import { flagTable, flagText } from '../flags/flag_table.ts';
 import type { NodeFlags } from '../flags/flags.ts';
@@ -23,7 +24,7 @@ import { listed } from './config_summary.ts';
 type Entries = ClusterParts<'members' | 'nodeId' | 'raft'>;
 
 interface Deps {
-  readonly cluster: Entries & ClusterParts<'events' | 'members' | 'raft'>;
+  readonly cluster: Entries & ClusterParts<'events' | 'shards'>;
   readonly flags: NodeFlags;
   readonly clock: Clock;
   readonly log: Logger;
@@ -136,9 +137,15 @@ export class SettingsAgreement {
   }
 
   #next(): ControlCommand | undefined {
-    const { cluster } = this.#deps;
+    const { cluster, flags, clock } = this.#deps;
     const members = cluster.members.committed();
-    if (this.#own === undefined || !castsVote(members, cluster.nodeId)) return undefined;
+    // A node that has not caught up would record a change from an outdated retention time.
+    if (this.#own === undefined || cluster.shards.committed === undefined) return undefined;
+    if (!castsVote(members, cluster.nodeId)) return undefined;
+    // This goes first, so that the former time is on record when this node commits a shorter one.
+    const longestMs = flags.isAgent ? 0 : largestSetting(settingsOf(cluster).values(), 'retentionMs');
+    const update = longestMs > 0 ? retentionUpdate(cluster.raft, longestMs, clock.nowMs()) : undefined;
+    if (update !== undefined) return update;
     const committed = settingsIn(cluster.raft.keyed('feature').get(settingsKey(cluster.nodeId)));
     if (JSON.stringify(committed) === JSON.stringify(this.#own)) return undefined;
     const forgotten = members.filter(({ status }) => status === 'forgotten').map(({ id }) => id);

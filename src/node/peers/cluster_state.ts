@@ -1,8 +1,7 @@
 /** The cluster state that is sent to the shard workers. */
 
 import { type ClusterParts, type MemberMeta, type ShardTable, unreachableFrom } from '../../cluster/index.ts';
-import { policyInForce } from '../../services/limits/index.ts';
-import { historyOf } from '../../storage/policy/index.ts';
+import { agreedRetention, historyInForce, policyInForce } from '../../services/limits/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
 
@@ -21,7 +20,6 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     ({ state, meta }) => (state === 'alive' || state === 'suspect') && serves(meta),
   );
   const unlisted = members.filter((one) => cluster.members.hasUnlistedData(one) && one.state !== 'forgotten');
-  const inForce = policyInForce(cluster.raft);
   return {
     self,
     table,
@@ -40,10 +38,11 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
         table.shards.some(({ owner, inSync }) => owner === self && inSync.includes(id)),
     ),
     unlisted: unlisted.map(({ meta }) => meta.id),
-    policy: inForce?.policy,
-    history: inForce && historyOf(inForce),
+    policy: policyInForce(cluster.raft)?.policy,
+    history: historyInForce(cluster.raft),
     copies: largestOfOthers(cluster, 'copies'),
     othersRetentionMs: largestOfOthers(cluster, 'retentionMs'),
+    agreedRetentionMs: agreedRetention(cluster.raft)?.timeMs ?? 0,
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.members.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
   };

@@ -5,8 +5,7 @@ import type { Consensus } from '../../cluster/index.ts';
 import { formatByteSize } from '../../lib/config/index.ts';
 import { diskSpaceSync } from '../../lib/disk/index.ts';
 import { formatDuration, type HistoryRules, keptMs, longestRetentionMs } from '../../lib/model/index.ts';
-import { policyInForce } from '../../services/limits/index.ts';
-import { historyOf } from '../../storage/policy/index.ts';
+import { agreedRetention, historyInForce, policyInForce } from '../../services/limits/index.ts';
 import type { StoreSettings } from '../../storage/tsdb/index.ts';
 import type { StorageConfig } from '../config/config_types.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
@@ -50,10 +49,16 @@ export function storageSettings(
 }
 
 /** The longest that this node may keep any series, under its own policy file or the cluster's; 0: no limit. */
-export function longestKeptMs(settings: StoreSettings, raft: Consensus): number {
-  const history = historyOf(policyInForce(raft) ?? { policy: {} });
+export function longestKeptMs(settings: StoreSettings, raft: Consensus, nowMs: number): number {
+  const history = historyInForce(raft);
   const { retentionMs, policyFileLongestMs = 0 } = settings;
-  return keptMs(retentionMs, policyFileLongestMs, longestRetentionMs(history), history.formerLongestMs);
+  return keptMs(
+    retentionMs,
+    agreedRetention(raft)?.timeMs ?? 0,
+    policyFileLongestMs,
+    longestRetentionMs(history ?? {}),
+    history !== undefined && nowMs < history.graceEndMs ? history.formerLongestMs : 0,
+  );
 }
 
 export function retentionInForce(

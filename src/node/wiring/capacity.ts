@@ -14,7 +14,7 @@ export function wireCapacity(context: ClusterContext, rules: RuleManager, applie
     const { config } = applier;
     const storage =
       config === undefined ? settings.storage : storageSettings(config.prometheus.storage, flags);
-    const keptMs = longestKeptMs(storage, cluster.raft) || Infinity;
+    const keptMs = longestKeptMs(storage, cluster.raft, context.clock.nowMs()) || Infinity;
     if (!settings.bucket?.location) return { keptMs, bytes: storage.retentionBytes };
     return { keptMs: Math.min(keptMs, settings.bucket.afterMs + bucketDelayMs), bytes: 0 };
   };

@@ -1,6 +1,7 @@
 /** Wires the comparison of this node's clock and retention with those of its peers. */
 
 import { ClockMonitor, type ClockReading } from '../../cluster/index.ts';
+import { Problems } from '../../lib/base/index.ts';
 import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import { RetentionMonitor } from '../../services/limits/index.ts';
 import { retentionCall } from '../../storage/shards/index.ts';
@@ -36,6 +37,7 @@ export function wireMonitors(context: ClusterContext): void {
     monitor.start();
     onStop(() => monitor.stop());
   }
+  onStop(Problems.of(context.registry).watch(() => retention.problems()));
   const onMembers = (): void => {
     clocks.check();
     retention.followMembers();

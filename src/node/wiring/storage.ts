@@ -47,7 +47,7 @@ export function wireStorage(context: ClusterContext, onChange: () => void): Stor
     },
     onCaughtUp: onChange,
   });
-  const keptMs = (): number => longestKeptMs(storage, cluster.raft) || longestMs;
+  const keptMs = (): number => longestKeptMs(storage, cluster.raft, clock.nowMs()) || longestMs;
   const seriesDeletion = new SeriesDeletion({ ...context, isAdminAllowed, keptMs, onChange });
   for (const part of [deletions03, seriesDeletion.log]) {
     part.start();

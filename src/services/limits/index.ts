@@ -1,3 +1,4 @@
+export { agreedRetention, historyInForce, retentionUpdate } from './agreed_retention.ts';
 export { agreedSection, PolicyAgreement, policyInForce } from './policy_agreement.ts';
 export { policyUsage } from './policy_usage.ts';
 export { RetentionMonitor } from './retention_monitor.ts';

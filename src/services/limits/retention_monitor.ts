@@ -4,11 +4,12 @@
  */
 import type { LocalWorkers } from '../../actors/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
-import { type NodeClock, repeat, type Timer } from '../../lib/base/index.ts';
+import { type NodeClock, type Problem, repeat, type Timer } from '../../lib/base/index.ts';
 import { type RetentionReport, unevenRetention } from '../../storage/shards/index.ts';
+import { shorteningProblems } from './agreed_retention.ts';
 
 interface Deps {
-  readonly cluster: ClusterParts<'members' | 'nodeId' | 'shards'>;
+  readonly cluster: ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
   readonly workers: LocalWorkers;
   readonly clock: NodeClock;
   readonly peers: () => readonly string[];
@@ -46,6 +47,15 @@ export class RetentionMonitor {
   followMembers(): void {
     const { cluster } = this.#deps;
     this.#poll((id) => id === cluster.nodeId || this.#reportedBy.get(id) !== this.#startOf(id));
+  }
+
+  problems(): Problem[] {
+    const { cluster, clock } = this.#deps;
+    // Only the live node with the lowest ID reports this, because the status merges the problems of all nodes.
+    if (this.#deps.peers().some((id) => id < cluster.nodeId)) return [];
+    const shards = [...this.#reports.values()].flat().flatMap(({ oldestMs }) => oldestMs);
+    const oldestMs = shards.reduce((min, [, timeMs]) => Math.min(min, timeMs), Number.POSITIVE_INFINITY);
+    return shorteningProblems(cluster.raft, oldestMs, clock.nowMs());
   }
 
   #startOf(nodeId: string): number | undefined {

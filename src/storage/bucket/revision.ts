@@ -11,7 +11,7 @@ import type { BucketParts } from './parts.ts';
 
 /** How long the cluster keeps blocks in the bucket; 0: no limit. */
 export const keptMs = ({ hosted }: BucketParts, state: BucketState): number =>
-  longestRetentionMs(state, hosted.directories[0]?.history.retentionMs ?? 0);
+  longestRetentionMs(state, hosted.directories[0]?.history.bucketRetentionMs ?? 0);
 
 export function newManifest(
   parts: BucketParts,

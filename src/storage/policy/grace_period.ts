@@ -1,4 +1,7 @@
-/** Tracks the last change of `retention` and `downsampling`, after which no stored bytes are removed for a while. */
+/**
+ * Tracks the last change of the policy's `retention` and `downsampling`, and the last shortening of the nodes' retention
+ * time. After either, no stored bytes are removed for a while.
+ */
 import { type HistoryInForce, type HistoryRules, longestRetentionMs } from '../../lib/model/index.ts';
 import type { Policy } from './policy_file.ts';
 
@@ -20,6 +23,37 @@ export interface ChangedPolicy {
   readonly historyChange?: HistoryChange | undefined;
 }
 
+interface Shortening {
+  readonly atMs: number;
+  /** The longest retention time since the last whose grace period ended, including that. */
+  readonly formerMs: number;
+}
+
+/** Plain JSON, stored in the Raft log. The largest safe integer stands for no limit. */
+export interface AgreedRetention {
+  /** The longest retention time of all nodes. */
+  readonly timeMs: number;
+  readonly shortening?: Shortening | undefined;
+}
+
+const graceMsOf = ({ gracePeriodMs }: Policy): number => gracePeriodMs ?? gracePeriodMsDefault;
+
+export const shorteningEndMs = ({ atMs }: Shortening, policy: Policy): number => atMs + graceMsOf(policy);
+
+/** The record after the longest retention time of all nodes has become `timeMs`. */
+export function withRetention(
+  agreed: AgreedRetention | undefined,
+  timeMs: number,
+  policy: Policy,
+  nowMs: number,
+): AgreedRetention {
+  const last = agreed?.shortening;
+  if (agreed === undefined || timeMs >= agreed.timeMs)
+    return { timeMs, shortening: last !== undefined && timeMs < last.formerMs ? last : undefined };
+  const pendingMs = last !== undefined && nowMs < shorteningEndMs(last, policy) ? last.formerMs : 0;
+  return { timeMs, shortening: { atMs: nowMs, formerMs: Math.max(agreed.timeMs, pendingMs) } };
+}
+
 const rulesOf = ({ retention = [], downsampling = [] }: HistoryRules): HistoryRules => ({
   retention,
   downsampling,
@@ -27,12 +61,23 @@ const rulesOf = ({ retention = [], downsampling = [] }: HistoryRules): HistoryRu
 const isSame = (a: HistoryRules, b: HistoryRules): boolean =>
   JSON.stringify(rulesOf(a)) === JSON.stringify(rulesOf(b));
 
-export function historyOf({ policy, historyChange }: ChangedPolicy): HistoryInForce {
-  const graceEndMs =
-    historyChange === undefined
-      ? 0
-      : (historyChange.endedMs ?? historyChange.atMs + (policy.gracePeriodMs ?? gracePeriodMsDefault));
-  return { ...rulesOf(policy), graceEndMs, formerLongestMs: historyChange?.formerLongestMs ?? 0 };
+/** Grace periods that overlap become one, and otherwise the later one counts. */
+export function historyOf({ policy, historyChange }: ChangedPolicy, shortening?: Shortening): HistoryInForce {
+  const periods = [
+    historyChange && {
+      atMs: historyChange.atMs,
+      endMs: historyChange.endedMs ?? historyChange.atMs + graceMsOf(policy),
+      formerMs: historyChange.formerLongestMs,
+    },
+    shortening && { ...shortening, endMs: shorteningEndMs(shortening, policy) },
+  ].filter((period) => period !== undefined);
+  const lastMs = Math.max(...periods.map(({ atMs }) => atMs));
+  const current = periods.filter(({ endMs }) => endMs >= lastMs);
+  return {
+    ...rulesOf(policy),
+    graceEndMs: Math.max(0, ...current.map(({ endMs }) => endMs)),
+    formerLongestMs: Math.max(0, ...current.map(({ formerMs }) => formerMs)),
+  };
 }
 
 /** Whether the rules are the settled ones again, and only a longer retention in between is still in its grace period. */

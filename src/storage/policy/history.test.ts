@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ChangedPolicy, changeTo, historyOf, isUndone, parsePolicy } from './index.ts';
+import { type ChangedPolicy, changeTo, historyOf, isUndone, parsePolicy, withRetention } from './index.ts';
 
 const dayMs = 86_400_000;
 const parse = (text: string) => parsePolicy(text, 'policy.yml');
@@ -24,6 +24,24 @@ test('an invalid entry of retention or downsampling is refused with its line', (
     ],
   ] as const)
     assert.throws(() => parse(text), message);
+});
+
+test('a shorter retention time shares the grace period with a change of the policy, if they overlap', () => {
+  const policy = parse('retention: [{match: slo, time: 900d}]');
+  const { shortening } = withRetention({ timeMs: 90 * dayMs }, 15 * dayMs, policy, 10 * dayMs);
+  const withPolicyAt = (day: number): number[] => {
+    const historyChange = changeTo(policy, undefined, day * dayMs);
+    const { graceEndMs, formerLongestMs } = historyOf({ policy, historyChange }, shortening);
+    return [graceEndMs / dayMs, formerLongestMs / dayMs];
+  };
+  assert.deepEqual([1, 10.5, 20].map(withPolicyAt), [
+    [11, 90],
+    [11.5, 90],
+    [21, 0],
+  ]);
+  const raised = (days: number) =>
+    withRetention({ timeMs: 15 * dayMs, shortening }, days * dayMs, policy, 10.5 * dayMs).shortening;
+  assert.deepEqual([raised(30), raised(90)], [shortening, undefined]);
 });
 
 test('each change starts the grace period, and keeps the longest retention until one has ended', () => {

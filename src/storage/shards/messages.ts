@@ -58,6 +58,8 @@ export interface ClusterState extends UnorderedWrites {
   readonly history?: HistoryInForce | undefined;
   /** The longest retention time of the other nodes. */
   readonly othersRetentionMs?: number;
+  /** The retention time on record, which applies until a shorter one is recorded with its grace period. */
+  readonly agreedRetentionMs?: number;
   /** No older than the table. Absent: unchanged. */
   readonly deletions?: DeletionList | undefined;
   /** No older than the table. */

@@ -60,22 +60,21 @@ test('in a cluster, a wrong clock and uneven retention are reported and cost no 
   assert.equal(await good.value(countMonth), 30 * 40);
 
   await outlier.start('--storage.tsdb.retention.time=10d');
+  assert.equal(await outlier.value(countMonth), 30 * 40);
+  assert.doesNotMatch(outlier.log, /Retention deleted/);
+
+  await outlier.start(retention, '--storage.tsdb.retention.size=1B');
+  await fetch(`${outlier.url}/api/v1/admin/tsdb/clean_tombstones`, { method: 'POST' });
   for (const { url } of nodes) {
     await until('a query of the expired range has a warning, and a recent one has none', async () => {
       const [old, recent] = await Promise.all([
         query(url, countMonth),
-        query(url, 'count_over_time(daily[5d])'),
+        query(url, 'count_over_time(up[10s])'),
       ]);
       return (/retention on node n1/.test(`${old.warnings}`) && recent.warnings === undefined) || undefined;
     });
   }
 
-  // The limit is raised twice, and the node expires nothing in between.
-  await outlier.start('--storage.tsdb.retention.time=20d');
-  await until('the node has the samples of its new limit back', async () => {
-    const { warnings } = await query(good.url, 'count_over_time(daily[17d])');
-    return warnings === undefined || undefined;
-  });
   await outlier.start(retention);
   for (const { url } of nodes) {
     await until('the corrected node has its samples back', async () => {

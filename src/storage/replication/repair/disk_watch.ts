@@ -5,6 +5,8 @@ import { diskReserveBytes, type GuardedStore, writableCall } from '../../shards/
 
 /** Writing resumes above this multiple of the reserve, so that ownership does not move back and forth. */
 const resumeFactor = 1.5;
+/** Below this multiple, a grace period ends, so that deleting comes before refusing. */
+const shortFactor = 2;
 
 interface Deps {
   readonly control: Thread;
@@ -64,6 +66,7 @@ export class DiskWatch {
     const { freeBytes, totalBytes } = await files.space();
     const reserve = diskReserveBytes(minFreeBytes, totalBytes);
     const fields = { store: files.name, freeBytes };
+    if (freeBytes < reserve * shortFactor) store.directory.history.noteShortDisk();
     if (freeBytes < reserve && !this.#low.has(store)) {
       this.#low.add(store);
       const needed = `${Math.ceil((reserve * resumeFactor) / 2 ** 20)} MiB`;

@@ -19,6 +19,8 @@ export interface ClusterHistory {
   readonly rules: HistoryInForce | undefined;
   /** The longest retention time of the other nodes, which applies here too; the largest safe integer for no limit. */
   readonly othersRetentionMs?: number | undefined;
+  /** The retention time on record, likewise. It stays until a shorter one is recorded with its grace period. */
+  readonly agreedRetentionMs?: number | undefined;
   /** Without a quorum, the rules may have been undone elsewhere. */
   readonly hasQuorum: boolean;
   /** False until the rules are known, because they limit the length of blocks. */
@@ -67,8 +69,10 @@ const noExpiries: readonly Tombstone[] = [];
 export class History {
   /** How long any series is kept; 0: no limit. Older blocks are dropped whole. */
   retentionMs = 0;
+  /** The same for blocks in a bucket, whose grace period a full disk does not end. */
+  bucketRetentionMs = 0;
   stage: Stage = Stage.none;
-  /** The longest retention of the other nodes and of the rules, as last known to be current. It outlives a restart. */
+  /** The longest retention of all nodes and of the rules, as last known to be current. It outlives a restart. */
   confirmedLongestMs = 0;
   /** The end of the last block that the size limit has dropped since the start. */
   droppedForSizeMs = 0;
@@ -85,6 +89,13 @@ export class History {
   #shortestMs = Number.POSITIVE_INFINITY;
   #lifetimesKey = '';
   #cachePeriod = 0;
+  /** The longest retention that is configured now, without the former ones; 0: no limit. */
+  #configuredMs = 0;
+  /**
+   * The configured retention for which a short disk has ended the grace period. That holds when there is room again,
+   * or the other replicas would send back what was deleted.
+   */
+  #hastenedMs: number | undefined;
 
   constructor(node: NodeRetention, deps: Deps) {
     this.#node = node;
@@ -119,6 +130,20 @@ export class History {
     this.#update();
   }
 
+  /** Makes this node's retention time outlive a restart, until the cluster has recorded it. */
+  rememberOwn(): void {
+    const ownMs = this.#node.retentionMs || Number.MAX_SAFE_INTEGER;
+    this.confirmedLongestMs = Math.max(this.confirmedLongestMs, ownMs);
+  }
+
+  /** Gives up the samples that only a former retention keeps, because new samples need their space. */
+  noteShortDisk(): void {
+    // Without a table, the retention of the other nodes and of the policy is not known.
+    if (!this.#cluster.allowsLongBlocks) return;
+    this.#hastenedMs = this.#configuredMs;
+    this.#update();
+  }
+
   follow(cluster: ClusterHistory): void {
     this.#cluster = cluster;
     this.#quorumSinceMs = cluster.hasQuorum
@@ -133,12 +158,14 @@ export class History {
     const { rules } = this.#cluster;
     const isCurrent = clock.monotonicMs() - this.#quorumSinceMs >= catchUpMs;
     const isInGrace = rules !== undefined && confirmedMs < rules.graceEndMs;
-    if (isCurrent)
-      this.confirmedLongestMs = Math.max(
-        this.#cluster.othersRetentionMs ?? 0,
-        longestRetentionMs(rules ?? {}),
-        isInGrace ? rules.formerLongestMs : 0,
-      );
+    const { othersRetentionMs = 0, agreedRetentionMs = 0 } = this.#cluster;
+    this.confirmedLongestMs = Math.max(
+      isCurrent ? 0 : this.confirmedLongestMs,
+      othersRetentionMs,
+      agreedRetentionMs,
+      longestRetentionMs(rules ?? {}),
+      isInGrace ? rules.formerLongestMs : 0,
+    );
     this.#update();
     const stage =
       isCurrent && rules !== undefined && !isInGrace ? this.#stageAt(rules, confirmedMs) : Stage.none;
@@ -184,7 +211,7 @@ export class History {
     ];
     const agesMs = [
       ...ruleAgesMs.filter((ruleMs) => ageMs < ruleMs),
-      this.retentionMs || Number.POSITIVE_INFINITY,
+      this.#configuredMs || Number.POSITIVE_INFINITY,
       this.#node.retentionBytes > 0 ? heldMs : Number.POSITIVE_INFINITY,
     ];
     return lengthForAge(Math.min(...agesMs));
@@ -195,15 +222,25 @@ export class History {
    * more from the disk.
    */
   #update(): void {
-    const { rules } = this.#cluster;
-    const { policyFileLongestMs = 0 } = this.#node;
-    const retentionMs = keptMs(this.#node.retentionMs, this.#cluster.othersRetentionMs ?? 0);
+    const { rules, othersRetentionMs = 0, agreedRetentionMs = 0 } = this.#cluster;
+    const { retentionMs: ownMs, policyFileLongestMs = 0 } = this.#node;
+    const retentionMs = keptMs(ownMs, othersRetentionMs, agreedRetentionMs);
     const isInGrace = rules !== undefined && this.#deps.clock.nowMs() < rules.graceEndMs;
     if (isInGrace) this.stage = Stage.none;
-    const longestMs = [longestRetentionMs(rules ?? {}), isInGrace ? rules.formerLongestMs : 0];
-    this.retentionMs = keptMs(retentionMs, ...longestMs, policyFileLongestMs, this.confirmedLongestMs);
-    // While former rules keep blocks on the disk, the node's retention has to hide them.
-    const hides = (rules?.retention ?? []).length > 0 || (isInGrace && this.retentionMs > retentionMs);
+    this.#configuredMs = keptMs(
+      ownMs,
+      othersRetentionMs,
+      policyFileLongestMs,
+      longestRetentionMs(rules ?? {}),
+    );
+    const formerMs = [agreedRetentionMs, isInGrace ? rules.formerLongestMs : 0, this.confirmedLongestMs];
+    this.bucketRetentionMs = keptMs(this.#configuredMs, ...formerMs);
+    if (this.#hastenedMs !== this.#configuredMs || this.#hastenedMs === this.bucketRetentionMs)
+      this.#hastenedMs = undefined;
+    this.retentionMs = this.#hastenedMs ?? this.bucketRetentionMs;
+    // While a former retention keeps blocks on the disk, the node's retention has to hide them.
+    const hides =
+      (rules?.retention ?? []).length > 0 || (isInGrace && this.bucketRetentionMs !== retentionMs);
     const key = hides ? JSON.stringify([rules?.retention, retentionMs]) : '';
     if (key === this.#lifetimesKey) return;
     this.#lifetimesKey = key;

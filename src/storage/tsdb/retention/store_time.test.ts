@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import test from 'node:test';
 import { systemClock } from '../../../lib/base/index.ts';
 import { MemoryDisk } from '../testing/memory_engine.ts';
+import { storeKey } from '../wal/keys.ts';
 import { inheritStoreTime, StoreTime } from './store_time.ts';
 
 test('what a store retains follows its present limits, and what it has expired stays', () => {
@@ -54,6 +55,16 @@ test('a second jump of the clock is not confirmed by the wait for the first', ()
   assert.equal(time.deletionMs, 0);
   Object.assign(now, { wallMs: 1e9, upMs: 100 });
   assert.equal(time.deletionMs, 1e6 + 100);
+});
+
+test("a record without the node's own retention time keeps everything, until the cluster's is known", async () => {
+  const engine = await new MemoryDisk().openEngine('');
+  const time = { confirmedMs: 1, candidateMs: 1, waitedMs: 0 };
+  const value = Buffer.from(JSON.stringify({ deletion: time, flush: time, longestMs: 0 }));
+  await engine.write([{ type: 'put', key: storeKey('T'), value }], true);
+  const rules = { retentionMs: 10, confirmedLongestMs: 0 };
+  await running(rules).time.load(engine);
+  assert.equal(rules.confirmedLongestMs, Number.MAX_SAFE_INTEGER);
 });
 
 test('a store that receives a shard learns what has expired, and keeps the longest retention of the two', async () => {

@@ -17,6 +17,8 @@ interface State {
   expiredBeforeMs?: number;
   /** See `History.confirmedLongestMs`. */
   longestMs?: number;
+  /** Unless this is set, `longestMs` leaves out the node's own retention time, which may have been any. */
+  countsOwn?: boolean;
   /** Set by deletions ahead of the retention time: by a size limit of `bytesMax`, or by an agent without one. */
   early?: { readonly beforeMs: number; readonly bytesMax?: number | undefined };
 }
@@ -44,7 +46,7 @@ export class StoreTime {
     try {
       const state = await readState(engine);
       if (isValid(state.deletion) && isValid(state.flush)) this.#state = state;
-      this.#rules.confirmedLongestMs = state.longestMs ?? 0;
+      this.#rules.confirmedLongestMs = state.countsOwn ? (state.longestMs ?? 0) : Number.MAX_SAFE_INTEGER;
     } catch {
       this.#state = undefined;
     }
@@ -64,6 +66,7 @@ export class StoreTime {
     const state = this.#advanced();
     if (state === undefined) return [];
     state.longestMs = this.#rules.confirmedLongestMs ?? 0;
+    state.countsOwn = true;
     return [statePut(state)];
   }
 

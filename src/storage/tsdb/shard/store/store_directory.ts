@@ -103,7 +103,14 @@ export interface StoreDirectory {
   readonly stage: Pick<Stage, 'id' | 'beforeMs'>;
   readonly history: Pick<
     History,
-    'retentionMs' | 'nodeRetentionMs' | 'hasSizeLimit' | 'droppedForSizeMs' | 'isOverSize' | 'spareDiskBytes'
+    | 'retentionMs'
+    | 'bucketRetentionMs'
+    | 'noteShortDisk'
+    | 'nodeRetentionMs'
+    | 'hasSizeLimit'
+    | 'droppedForSizeMs'
+    | 'isOverSize'
+    | 'spareDiskBytes'
   >;
   /** Flushes, compacts and deletes what is due in all open shards, one after another. See `ShardStore.maintain`. */
   maintain(appliesAllDeletions?: boolean): Promise<void>;
@@ -300,6 +307,7 @@ class EngineStoreDirectory implements StoreDirectory {
     const shards = await this.#openShards();
     this.#replays.started();
     await this.#time?.load(this.#engine);
+    if (this.#time !== undefined) this.#rules.rememberOwn();
     this.#loggedExpiryMs = this.#time?.expiredBeforeMs ?? Number.NEGATIVE_INFINITY;
     this.#time?.start(Math.max(...shards.map((shard) => shard.stats().maxTimeMs)));
     this.#advanceHistory();

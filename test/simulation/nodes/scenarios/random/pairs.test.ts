@@ -13,7 +13,13 @@ const seed = Number(process.env['TORCHRING_SEED'] ?? 1);
 
 for (const crash of ['the owner', 'all nodes', 'an owner that was cut off'])
   test(`held samples and staleness markers outlast a crash of ${crash}, seed ${seed}`, async () => {
-    const cluster = new VirtualCluster({ ...configOf(['pairs']), seed, nodes: 3, copies: 2, shards: 2 });
+    const cluster = new VirtualCluster({
+      ...configOf(['pairs', 'minorityWrites']),
+      seed,
+      nodes: 3,
+      copies: 2,
+      shards: 2,
+    });
     const { clock } = cluster.world;
 
     async function run(): Promise<void> {

@@ -67,7 +67,11 @@ for (const first of ['original', 'copy'])
 
 for (const [removal, remove, note] of [
   ['deletion', (copy: BucketScene) => copy.deleteHalf(), /lacks the deletion of {id=~/],
-  ['shorter retention', (copy: BucketScene) => copy.cluster.reload({ retentionTime: '30d' }), /^$/],
+  [
+    'shorter retention',
+    (copy: BucketScene) => copy.cluster.reload({ retentionTime: '30d', policy: 'grace_period: 0s' }),
+    /^$/,
+  ],
 ] as const)
   test(`a copy's ${removal} takes no sample from the original`, async (context) => {
     const [original, copy] = await originalAndCopy(context);
