@@ -28,7 +28,7 @@ write_file() {
   mv "$1.$HOSTNAME" "$1"
 }
 
-# Release 0.1.0 kept the data in an anonymous volume, which Compose passes on to the container that replaces it.
+# The data may be in an anonymous volume, which Compose passes on to the container that replaces it.
 move_anonymous_volume() {
   if [ ! -e "$slot/data" ]; then
     echo "Moving the data of the anonymous volume to $slot/data" >&2

@@ -60,7 +60,7 @@ function writerLists({ view, hosted, router }: StalenessParts): WriterLists {
     owns,
     shardOfTarget: (labels) => router.shardOf(labels),
     shards: () => hosted.hosted.filter(owns),
-    // Release 0.2.0 stored removed notes with the empty text.
+    // A stored note with the empty text counts as removed.
     get: (shard, id) =>
       hosted
         .store(shard)

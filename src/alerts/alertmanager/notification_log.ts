@@ -27,7 +27,7 @@ export interface IntegrationKey {
   /** The slot among the receiver's integrations of that kind; see log_slots.ts. */
   readonly index: number;
   readonly groupKey: string;
-  /** A digest of the integration's settings. Not part of the key, and absent in records of release 0.2.0. */
+  /** A digest of the integration's settings. It is not part of the key, and a stored record may lack it. */
   readonly settings?: string | undefined;
   /** The digests of all integrations of the receiver at that time, if it had several. */
   readonly siblings?: readonly string[] | undefined;

@@ -22,7 +22,7 @@ export interface Silence {
   readonly updatedAtMs: number;
   readonly createdBy: string;
   readonly comment: string;
-  /** Absent in silences stored by 0.1.0. */
+  /** A stored silence may lack this field. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** The user or tenant whose share of the limits it uses. */
   readonly holder?: string | undefined;

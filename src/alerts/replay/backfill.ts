@@ -25,8 +25,8 @@ const dayMs = 86_400_000;
 export interface BackfillPlan {
   /** The rule names in dependency order. */
   readonly rules: readonly string[];
-  /** For each rule, the labels of all its results, and whether it is the last of the rules that write its metric. Absent from 0.5.0. */
-  readonly outputs?: readonly { readonly labels: readonly string[]; readonly isLast: boolean }[];
+  /** For each rule, the labels of all its results, and whether it is the last of the rules that write its metric. */
+  readonly outputs: readonly { readonly labels: readonly string[]; readonly isLast: boolean }[];
   /** Rules that read their own results, or those of such a rule. */
   readonly circular: readonly string[];
   /** Absent if there are none. */
@@ -36,8 +36,8 @@ export interface BackfillPlan {
 interface BackfillPart extends Outcome {
   /** Results that were left out because storage has a sample for their interval. */
   readonly present: number;
-  /** Every step in a `rule_steps` gap of the rule has a result. Absent from 0.6.0. */
-  readonly fillsGaps?: boolean;
+  /** Every step in a `rule_steps` gap of the rule has a result. */
+  readonly fillsGaps: boolean;
   readonly warnings: readonly string[];
   readonly series: readonly SeriesColumns[];
 }

@@ -66,7 +66,7 @@ export class AlertRecords {
     return [...entries.entries()].map((entry) => {
       const [ending, flat, annotations, startsAtMs, endsAtMs, updatedAtMs, timeout, generatorUrl, consumer] =
         readJson<AlertRecord>(entry);
-      // Releases before 0.10.0 stored half surrogate pairs, which no silence can name.
+      // A stored record may have half surrogate pairs, which no silence can name.
       const labels = Labels.fromSortedFlat(flat.map((text) => text.toWellFormed()));
       const alert = {
         fingerprint: entry.key,

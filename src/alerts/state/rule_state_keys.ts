@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { Labels } from '../../lib/model/index.ts';
 import { familyOf, type IdentifiedGroup, type RuleGroupConfig } from '../rules/index.ts';
-import { legacyGroupIds, legacyPrefixes } from './legacy_rule_state_keys.ts';
+import { legacyGroupIds, legacyPrefixes } from './compat/rule_state_keys_0_2.ts';
 
 export const digest = (text: string): string => hash('sha256', text, 'base64url').slice(0, 12);
 

@@ -27,7 +27,7 @@ const silencesMax = 50_000;
 const totalBytes = { limit: 64 * 1024 * 1024 };
 
 function decode({ key, payload }: KeyedEntry): Silence {
-  // Releases before 0.10.0 stored half surrogate pairs. Such a matcher must match the U+FFFD in posted labels.
+  // A stored silence may have half surrogate pairs. Such a matcher must match the U+FFFD in posted labels.
   const json = wellFormedJson(decoder.decode(payload));
   const { version, silence } = JSON.parse(json) as { version: number; silence: Silence };
   if (version === formatVersion) return silence;

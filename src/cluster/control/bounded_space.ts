@@ -50,7 +50,7 @@ interface ConsumerFields {
 
 /**
  * A team's group keys start with its ID, such as `tenant:eu:user:shop/`, in which the owner comes last. All others start
- * with `{`. Teams exist only from cluster version 0.6, so members of earlier releases evict alike.
+ * with `{`.
  */
 const teamOwner = /^(?:tenant:[^:/]*:)?(\w+:[^:/]*)\//;
 
@@ -162,7 +162,7 @@ export class BoundedSpace {
     if ((this.#changed?.add(key).size ?? 0) > this.#limits.entries) this.#changed = undefined;
   }
 
-  /** The entry written longest ago. The spaces of release 0.1.0, which have no size limit, evict the entry that expires first. */
+  /** The entry written longest ago. A space without a size limit evicts the entry that expires first. */
   #nextToEvict(): KeyedEntry | undefined {
     if (this.#limits.bytes !== undefined) return this.values().next().value;
     let first: KeyedEntry | undefined;

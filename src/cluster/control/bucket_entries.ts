@@ -56,7 +56,7 @@ interface BucketNode {
   /** Only during a recall, which it pauses. */
   readonly isDiskLow: boolean;
   readonly afterMs: number;
-  /** Both are absent in an entry that release 0.5.0 wrote. */
+  /** A stored entry may lack both. */
   readonly place?: BucketPlace;
   readonly startedAtMs?: number | undefined;
 }

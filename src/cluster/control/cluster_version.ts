@@ -9,7 +9,7 @@ import type { ControlMember } from './members.ts';
 export const clusterVersions = { '0.11': 10 } as const;
 export type ClusterVersion = keyof typeof clusterVersions;
 
-/** The version of a cluster that has not committed one, and of releases 0.1.0 and 0.2.0. */
+/** The version of a cluster that has not committed one. */
 export const oldestVersion = 1;
 export const version04 = 3;
 export const version07 = 6;

@@ -34,15 +34,11 @@ export const entrySpaces = [
   'policy',
   'session',
   'audit',
-  // From cluster version 0.4.
   'ruleGroup',
   'bucket',
-  // From cluster version 0.5.
   'pushRemoval',
-  // From cluster version 0.6.
   'alertmanagerConfig',
   'dashboard',
-  // From cluster version 0.8.
   'size',
 ] as const;
 export type EntrySpace = (typeof entrySpaces)[number];
@@ -104,7 +100,7 @@ export type ControlCommand =
   | { readonly kind: 'split'; readonly from: number; readonly rules?: readonly PlacementRule[] }
   /** Applies all updates atomically, or none if the fence's shard has another epoch.  */
   | { readonly kind: 'updateEntries'; readonly updates: readonly EntryUpdate[]; readonly fence?: ShardFence }
-  /** No effect unless the `entryVersion` of the update's key is `expected`. From cluster version 0.5. */
+  /** No effect unless the `entryVersion` of the update's key is `expected`. */
   | { readonly kind: 'updateEntryIf'; readonly update: EntryUpdate; readonly expected: string }
   /** Applied only if it follows the current version. `members` are those that the table was computed for. */
   | { readonly kind: 'setTable'; readonly table: ShardTable; readonly members: readonly MemberFacts[] }
@@ -118,7 +114,7 @@ export type ControlCommand =
   /** The node has data of these shards that the table does not list: written without a quorum, or left by a crash. */
   | ({
       readonly kind: 'holderFound';
-      /** No older sample is among it. From cluster version 0.7. */
+      /** No older sample is among it. */
       readonly fromMs?: number;
     } & NodeShards)
   /**
@@ -136,7 +132,7 @@ export type ControlCommand =
       readonly epochs: readonly number[];
     }
   | MemberChange
-  /** Changes the table and the gaps together, if exactly these `shards` rely on the node. From cluster version 0.7. */
+  /** Changes the table and the gaps together, if exactly these `shards` rely on the node. */
   | {
       readonly kind: 'recordLoss';
       readonly change: MemberChange;

@@ -17,7 +17,7 @@ export function lastDeletionNumber(space: Pick<BoundedSpace, 'get'>): number {
   return Number(new TextDecoder().decode(space.get(lastKey)?.payload));
 }
 
-/** Returns false, and changes nothing, if the entry's number does not exceed all earlier ones. Release 0.3.0's entries have none. */
+/** Returns false, and changes nothing, if the entry's number does not exceed all earlier ones. A stored entry may have no number. */
 export function appendDeletion(space: BoundedSpace, entry: KeyedEntry): boolean {
   const number = deletionNumber(entry.key);
   if (number !== undefined) {

@@ -2,7 +2,6 @@
 import type { SizeReport, SizeReports } from '../ring/size_reports.ts';
 import type { ControlCommand, KeyedEntry } from './commands.ts';
 
-/** Needs cluster version 0.8. */
 export function putSizeReport(
   nodeId: string,
   report: SizeReport,

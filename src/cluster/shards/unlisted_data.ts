@@ -20,7 +20,7 @@ const requestDeadlineMs = 1_000;
 /** The writes here that may have come after a deletion that this node has yet to learn of. */
 export interface UnorderedWrites {
   readonly backdating?: Backdating | undefined;
-  /** If set, a Raft group that a recovery has replaced may have accepted samples of any age. Only release 0.7.0 reads the time. */
+  /** If set, a Raft group that a recovery has replaced may have accepted samples of any age. The time itself is not read. */
   readonly formerGroupUntilMs?: number | undefined;
 }
 
@@ -54,7 +54,7 @@ export class UnlistedData {
 
   private constructor(note: string | undefined, deps: Deps) {
     this.#isThere = note !== undefined;
-    // A rebuilt Raft store and release 0.6.0 leave the note empty, so any write may have been backdated.
+    // The note can be empty, as in a rebuilt Raft store, and then any write may have been backdated.
     this.#writes = note === '' ? { backdating: backdatedTo(0) } : { ...JSON.parse(note ?? '{}') };
     this.#deps = deps;
   }

@@ -17,7 +17,7 @@ export {
   writeBatchVersion,
   writeMetadata,
 } from './batch/write_batch_codec.ts';
-export { type DataFormat, readWholeHistograms, writeWholeHistograms } from './compat/histograms_0_5.ts';
+export { readWholeHistograms } from './compat/histograms_0_5.ts';
 export { BadRegexError, DurationError, HistogramError } from './errors.ts';
 export { ByteTable } from './hashing/byte_table.ts';
 export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './hashing/fingerprint.ts';

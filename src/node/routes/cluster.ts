@@ -185,7 +185,6 @@ function registerGapRoutes(app: FastifyInstance, node: NodeApi): void {
       toMs,
       metric: params.text('metric'),
       labels: params.all('label'),
-      // The restore of an earlier release does not know whether its backup was made in doubt.
       keepsDoubts: params.text('doubts') !== 'clear',
     };
     await committed(started(node).gaps.change((gaps) => withoutFilled(gaps, range)));

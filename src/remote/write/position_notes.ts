@@ -33,7 +33,7 @@ const abandonedAfterMs = 24 * 3_600_000;
 const prefix = `${notePrefix}remote_write`;
 const namedKey = (name: string): string => `${prefix}/${name}`;
 const urlKey = (url: string): string => `${prefix}_url/${url}`;
-/** Release 0.2.0 numbered the unnamed entries of a URL in list order. */
+/** Stored notes may number the unnamed entries of a URL in list order. */
 const numberedKey = (url: string, index: number): string =>
   namedKey(index === 0 ? url : `${url}-${index + 1}`);
 
@@ -65,7 +65,7 @@ const parseEntries = (json: unknown): Entry[] =>
     ? json.map((each) => ({ name: String(each?.name), position: parsePosition(each) }))
     : [];
 
-/** The positions that release 0.2.0 left for a URL whose unnamed entries are now `names`. */
+/** The positions in the numbered notes of a URL whose unnamed entries are now `names`. */
 function numberedEntries(notes: Notes, url: string, names: readonly string[]): Entry[] {
   const numbered: ReturnType<typeof decodeNote>[] = [];
   while (numbered.length < names.length || notes.has(numberedKey(url, numbered.length)))

@@ -240,7 +240,7 @@ export class StoredDashboards {
     if (this.#store.get(hashed) !== undefined) return hashed;
     const holder = this.#store.get(plain);
     if (holder === undefined) return /\w/.test(uid) ? plain : hashed;
-    // Release 0.6.0 did not store the written UID.
+    // A stored dashboard may lack the written UID.
     return (holder.writtenUid === undefined ? holder.title === title : holder.writtenUid === uid)
       ? plain
       : hashed;

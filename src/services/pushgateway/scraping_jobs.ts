@@ -18,7 +18,7 @@ export interface ScrapingJobsDeps {
   readonly hasTarget: (job: string, labelsHash: bigint) => boolean;
 }
 
-/** A record of release 0.4.0 names no target. */
+/** A stored record may name no target. */
 type Scraper = readonly [job: string, untilMs: number, target?: string];
 
 const key = 'scraped';
@@ -91,7 +91,7 @@ export class ScrapingJobs {
     if (record === undefined) return [];
     const configs = this.#configs();
     const listed: unknown = JSON.parse(Buffer.from(record.payload).toString());
-    // The record of release 0.3.0 names no job.
+    // A stored record that is no list names no job.
     const scrapers: Scraper[] = Array.isArray(listed) ? listed : [];
     return scrapers.filter(
       ([job, untilMs]) => configs.has(job) && (cluster.raft.lacksQuorum || untilMs > clock.nowMs()),

@@ -38,8 +38,8 @@ export interface ReplicaFrame {
    * block that follows in pieces; the end frame repeats it. All frames of a block share a stream that no other block
    * uses. `handOver`: the following frames are a handoff to the shard's owner, from a node that has known the series
    * placement since table version `dataEpoch`. `headPart`: series with their chunks. `blockMark`: the time range of
-   * blocks that are sent beside the stream, then the block's checksum if it is the record of one block (release 0.9.0
-   * neither sends nor reads that). `merge`: the sender's stamps, all of which the receiver now has. `adopt`:
+   * blocks that are sent beside the stream, then the block's checksum if it is the record of one block.
+   * `merge`: the sender's stamps, all of which the receiver now has. `adopt`:
    * the same, and they stand for the receiver's data from before the upgrade too.
    */
   readonly kind: FrameKind;

@@ -9,7 +9,7 @@ export interface RetentionReport {
   readonly confirmedMs: number;
   readonly expiredBeforeMs: number;
   readonly retainedFromMs: number;
-  /** Absent in the reports of 0.9.0. */
+  /** A stored report may lack this field. */
   readonly limits?: string;
   /** With retention entries in the policy: the node's own retention time, which applies to all other series. */
   readonly hiddenAgeMs?: number;

@@ -80,7 +80,7 @@ export class ShardSplitter {
     const { hosted, registry } = this.#deps;
     const [own, first] = [hosted.firstShardCount, firstShardCount(table)];
     const used = hosted.hosted.filter((shard) => (hosted.store(shard)?.stats().samples ?? 0) > 0);
-    // Release 0.3.0 recorded a joining node's flag rather than its cluster's number, so the data has to confirm it.
+    // A data directory may record its node's flag rather than its cluster's number, so the data has to confirm it.
     // If `own` is a multiple of `first`, a series in a shard below `first` is in that shard under both numbers.
     const isConfirmed =
       own > first

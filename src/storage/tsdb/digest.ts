@@ -18,7 +18,7 @@ export interface Digest {
   /** Sums of two hashes of each sample, modulo 2^32. */
   readonly low: number;
   readonly high: number;
-  /** The sum of a hash of each native histogram. Undefined if any part of the digest is from release 0.4.0 or earlier. */
+  /** The sum of a hash of each native histogram. It is undefined if any part of the digest was stored without it. */
   readonly histograms: number | undefined;
 }
 
@@ -125,7 +125,7 @@ function mix(state: number, word: number): number {
   return (Math.imul((next << 13) | (next >>> 19), 5) + 0xe6546b64) | 0;
 }
 
-/** Must come last in its message: earlier releases ignore the sums of histograms, and write none. */
+/** The digests must come last in their message, because stored ones may end before the sums of histograms. */
 export function writeDigests(writer: ByteWriter, digests: Digests): void {
   const entries = [...digests].sort(([a], [b]) => a - b);
   writer.varint(digests.size);

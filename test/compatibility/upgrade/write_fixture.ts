@@ -56,6 +56,7 @@ import {
   splitNames,
   startSplitCluster,
 } from './split_fixture.ts';
+import { takeoverFile, takeoverNode, writeTakeoverNode } from './takeover_fixture.ts';
 import { teamNames } from './team_fixture.ts';
 import { writeHistogramCluster } from './write_histograms.ts';
 import { writeTeamCluster } from './write_teams.ts';
@@ -192,7 +193,11 @@ test(`release ${release.version} writes its fixture`, async (context) => {
   await writeLocalDirectory(context, nodes, program);
   await writeDoubtCluster(nodes, program);
   await writeTeamCluster(context, nodes, program);
-  await Promise.all([writeHistogramCluster(nodes, program), writeGapNode(nodes)]);
+  await Promise.all([
+    writeHistogramCluster(nodes, program),
+    writeGapNode(nodes),
+    writeTakeoverNode(context, nodes, program),
+  ]);
   await Promise.all([
     writeSingleNodes(nodes, receiver),
     writeCluster(nodes),
@@ -213,6 +218,7 @@ test(`release ${release.version} writes its fixture`, async (context) => {
   );
   contents.push(...teamNames, backupOf(teamNames[0]));
   contents.push(...doubtNames, backupOf(doubtNames[0]), doubtsFile, localFolder);
+  contents.push(takeoverNode, takeoverFile);
   execFileSync('tar', [
     '-czf',
     archive,

@@ -125,7 +125,7 @@ export type MemberMeta = Message<"torchring.v1.MemberMeta"> & {
 
   /**
    * "hold-version" if it runs with --cluster.hold-version, "starting" while it replays its WAL, "memory-low" near its memory limit.
-   * Release 0.3.0 relays this list, but would drop a new field.
+   * A node relays this list, but drops a field that it does not know.
    *
    * @generated from field: repeated string capabilities = 19;
    */

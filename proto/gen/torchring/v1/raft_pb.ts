@@ -77,7 +77,7 @@ export type RaftVoteRequest = Message<"torchring.v1.RaftVoteRequest"> & {
   transfer: boolean;
 
   /**
-   * The index that the receiver's log has reached before, by the sender's log; 0 if unknown. Release 0.4.0 ignores it.
+   * The index that the receiver's log has reached before, by the sender's log; 0 if unknown.
    *
    * @generated from field: uint64 marked_index = 5;
    */
@@ -204,7 +204,7 @@ export const RaftSnapshotSchema: GenMessage<RaftSnapshot> = /*@__PURE__*/
   messageDesc(file_torchring_v1_raft, 5);
 
 /**
- * From cluster version 0.4, a large snapshot is sent in parts.
+ * A large snapshot is sent in parts.
  *
  * @generated from message torchring.v1.RaftSnapshotPart
  */

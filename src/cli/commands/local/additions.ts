@@ -179,7 +179,7 @@ export function withReceiver(text: string, url: string): string {
 }
 
 /**
- * Converts the plain webhooks that 0.7.0 wrote for Discord and Google Chat, which refuse them. A Teams workflow may have
+ * Converts generated plain webhooks for Discord and Google Chat, which refuse them. A Teams workflow may have
  * been built to read that JSON, so it stays.
  */
 export function withServiceFormats(text: string): string {

@@ -8,7 +8,7 @@ import { ruleFileChecks, syntaxFeatures } from '../../../node/index.ts';
 export const allRuleFiles = 'rule_files: [rules/*.yml, rules/*.yaml]';
 const listNote =
   '# "torchring local" lists the valid rules/*.yaml at each start, until you remove this comment.';
-/** The line that 0.7.0 wrote. */
+/** A stored prometheus.yml may have this generated line. */
 const ymlFiles = 'rule_files: [rules/*.yml]';
 
 const isGenerated = (line: string): boolean =>

@@ -45,7 +45,7 @@ export async function backfillRules(given: ReplayedFile, session: Session): Prom
       unfilled.add(name);
       continue;
     }
-    const { labels, isLast = true } = plan.outputs?.[index] ?? {};
+    const { labels, isLast = true } = plan.outputs[index] ?? {};
     const filled = { fromMs: since, toMs: file.until, metric: name };
     const isWhole = isLast && !unfilled.has(name);
     await reportFilled(client, isWhole ? filled : { ...filled, labels }, (text) => progress.say(text));
@@ -77,7 +77,7 @@ async function backfillRule(
         samples += series.timestamps.length;
       }
       for (const warning of part.warnings) warnings.add(warning);
-      fillsGaps &&= part.fillsGaps === true;
+      fillsGaps &&= part.fillsGaps;
       present += part.present;
       failed += part.failedEvaluations;
       firstError ??= part.error;

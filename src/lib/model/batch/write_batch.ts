@@ -18,7 +18,7 @@ export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 
 /**
  * Whether a sample is a zero that was added at a counter's start time. The shard's owner stores it only if it is in order. Its
- * mark is a start time just after the sample, which rates ignore if an owner of 0.6.0 stores it.
+ * mark is a start time just after the sample, which rates ignore in stored data.
  */
 export const isStartZero = (timeMs: number, startMs: number | undefined): boolean =>
   startMs === timeMs + 1 && startMs !== 0;

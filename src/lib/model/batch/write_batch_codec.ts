@@ -3,7 +3,7 @@
  *
  *     version 1:  1 · series · samples
  *     version 2:  2 · flags · series · samples · what the flags say, in this order:
- *                 16 histograms (1 up to release 0.5.0) · 2 start times · 4 exemplars · 8 metadata
+ *                 16 histograms (1 if each is stored whole) · 2 start times · 4 exemplars · 8 metadata
  *
  *     series      number, then each label set
  *     samples     number, then columns of series index (u32), time (f64), value (bits)

@@ -14,7 +14,7 @@ export const backdatedTo = (oldestMs: number): Backdating => ({
   ageMs: endOfTimeMs - Math.min(endOfTimeMs, Math.max(0, oldestMs)),
 });
 
-/** Release 0.7.0 noted the time of its last write and the greatest age of any, which do not bound the oldest sample. */
+/** A stored note with another `untilMs` has the time of the last write and the greatest age of any, which do not bound the oldest sample. */
 export const oldestBackdatedMs = ({ untilMs, ageMs }: Backdating): number =>
   untilMs === endOfTimeMs ? untilMs - ageMs : 0;
 

@@ -25,7 +25,7 @@ export const requestKinds = {
   probe: 'probe',
   /** To a control thread: a call, as JSON. */
   call: 'call',
-  /** To a control thread: a message for one of its actors. Requires cluster version 0.7. */
+  /** To a control thread: a message for one of its actors. */
   actor: 'actor',
   /** To a worker: returns the payload. */
   echo: 'echo',

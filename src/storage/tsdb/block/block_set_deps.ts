@@ -8,7 +8,7 @@ import type { BlockMetrics } from './metrics.ts';
 import type { ByteCache } from './read/byte_cache.ts';
 import type { BlockSink } from './stored/contents.ts';
 
-/** For tests of old data: while it is on, a store writes blocks and its WAL into the main database, as releases before 0.4.0 did. */
+/** For tests of old data: while it is on, a store writes blocks and its WAL into the main database. */
 export interface EngineLayout {
   isOn: boolean;
   sink(shard: number, id: BlockId, engine: StoreEngine): BlockSink;

@@ -55,7 +55,7 @@ export const tombstonesMax = 1024;
 /** Matchers of one deletion. */
 export const tombstoneMatchersMax = 64;
 
-/** Whether only release 0.3.0 and later can read the block, because it is longer than a day. */
+/** Whether the block is longer than a day. */
 export const isLong = ({ lengthMs }: { readonly lengthMs: number }): boolean =>
   lengthMs > compactedBlockRangeMs;
 

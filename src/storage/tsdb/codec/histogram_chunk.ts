@@ -278,7 +278,7 @@ export function decodeHistogramChunk(bytes: Uint8Array, target: ChunkTarget, rea
   }
 }
 
-/** In chunks of 0.6.0, `Continues` may only repeat a sender's hint. Returns whether any sample must be compared again. */
+/** In some stored chunks, `Continues` may only repeat a sender's hint. Returns whether any sample must be compared again. */
 function forgetHintedFlags(rows: number): boolean {
   const hinted = CounterResetHint.NotReset | HistogramFlag.Continues;
   let isAny = false;

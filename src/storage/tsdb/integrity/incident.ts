@@ -32,7 +32,7 @@ export interface Incident {
   readonly id: string;
   readonly causes: string[];
   readonly findings: Finding[];
-  /** Written by release 0.4.0 and earlier: the node started with an empty data directory, so nothing is quarantined. */
+  /** Only stored incidents have this: the node started with an empty data directory, so nothing is quarantined. */
   readonly isLostDisk?: true;
   /** Set once its lost samples are among the cluster's known gaps. Until then, this store warns of them. */
   gapId?: string;

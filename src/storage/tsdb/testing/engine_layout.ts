@@ -1,4 +1,4 @@
-/** Writes blocks into the engine as releases before 0.4.0 did, to test that their stores open. */
+/** Writes blocks into the engine, to test that such stores open. */
 
 import type { EngineLayout } from '../block/block_set_deps.ts';
 import type { BlockHeader } from '../block/format/block_header.ts';

@@ -5,8 +5,7 @@ import type { NodeCapacity } from './capacity.ts';
 export interface UsagePoint {
   timeMs: number;
   cpuCores: number;
-  /** Absent from nodes of release 0.7.0. */
-  memoryBytes?: number;
+  memoryBytes: number;
   samplesPerSecond: number | null;
   querySeconds: number | null;
   loopDelaySeconds: number;

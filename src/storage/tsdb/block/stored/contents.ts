@@ -1,4 +1,4 @@
-/** A block's pages and index chunks, wherever they are kept: in a file, in memory, or in the engine as before release 0.4.0. */
+/** A block's pages and index chunks, wherever they are kept: in a file, in memory, or in the engine. */
 import type { Digests } from '../../digest.ts';
 import type { BlockHeader } from '../format/block_header.ts';
 import { type BlockKind, blockKey, KeyKind } from '../format/keys.ts';

@@ -1,4 +1,4 @@
-/** Finds, reads and deletes the blocks that releases before 0.4.0 stored in the engine, with a key for each page and chunk. */
+/** Finds, reads and deletes the blocks that are stored in the engine, with a key for each page and chunk. */
 import { errorText, type Logger } from '../../../../lib/base/index.ts';
 import { entriesOf, type StoreEngine } from '../../engine.ts';
 import { type BlockHeader, decodeHeader } from '../format/block_header.ts';

@@ -1,4 +1,4 @@
-/** Rewrites the catalog of shard 0 as release 0.4.0 wrote it, without the sums of histograms behind the digests. */
+/** Rewrites the catalog of shard 0 without the sums of histograms behind the digests. */
 import assert from 'node:assert/strict';
 import { ByteWriter } from '../../../../lib/base/index.ts';
 import type { MemoryDisk } from '../../testing/memory_engine.ts';

@@ -40,7 +40,7 @@ export class SyncTarget {
     this.#deps = deps;
   }
 
-  /** From now on the store is one that release 0.4.0 cannot open. */
+  /** This raises the store to the format that has stamps. */
   startStamping(): void {
     const { stamps } = this.#deps.log;
     if (!stamps.isStarted) stamps.start();

@@ -71,7 +71,7 @@ export class OfflineStore {
     return splits;
   }
 
-  /** Rejects if the store still has blocks in the engine, as before release 0.4.0. */
+  /** Rejects if the store still has blocks in the engine. */
   async assertMigrated(): Promise<void> {
     await claimFormat(this.#engine, this.#path);
     for (const shard of await this.shards())

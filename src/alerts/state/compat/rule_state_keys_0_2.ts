@@ -2,7 +2,7 @@
  * The keys under which release 0.2.0 stored rule state. They depend on the other groups of the same name and on a rule's
  * position among equal ones. A group reads them once, and saves its alerts under the current keys.
  */
-import type { IdentifiedGroup } from '../rules/index.ts';
+import type { IdentifiedGroup } from '../../rules/index.ts';
 
 type Digest = (text: string) => string;
 
