@@ -11,7 +11,7 @@ export const longFunctions: Readonly<Record<string, number>> = {
   'src/node/routes/cluster.ts clusterRoutes': 75,
   'src/node/wiring/alerting.ts wireAlerting': 83,
   'src/node/worker/start_worker.ts startWorker': 115,
-  'src/query/distributed/executor.ts execute': 83,
+  'src/query/distributed/executor.ts execute': 78,
   'src/query/serving/executions.ts #runOne': 72,
   'src/storage/tsdb/shard/tsdb_shard.ts appendAll': 72,
 };

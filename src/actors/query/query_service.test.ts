@@ -178,8 +178,18 @@ test('a finished query is counted and reported with its statistics and queue tim
   assert.deepEqual(
     world.records.map((record) => [record.spec.expr, record.origin, record.error, record.stats.samples]),
     [
-      ['up', origin, undefined, { totalQueryableSamples: 7, samplesRead: 4, peakSamples: 3 }],
-      ['late', {}, 'too much', { totalQueryableSamples: 0, samplesRead: 0, peakSamples: 0 }],
+      [
+        'up',
+        origin,
+        undefined,
+        { totalQueryableSamples: 7, samplesRead: 4, seriesTouched: 1, peakSamples: 3 },
+      ],
+      [
+        'late',
+        {},
+        'too much',
+        { totalQueryableSamples: 0, samplesRead: 0, seriesTouched: 0, peakSamples: 0 },
+      ],
     ],
   );
   assert.equal(world.records[0]?.stats.timings.innerEvalTime, 0.15);

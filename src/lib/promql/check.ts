@@ -51,6 +51,8 @@ export function typeOf(expr: Expr): ValueType {
   }
 }
 
+const hasSeries = (expr: Expr): boolean => ['vector', 'matrix'].includes(typeOf(expr));
+
 /** The right side comes first, because long chains lean to the left. */
 const typeOfBinary = remembered(
   ({ lhs, rhs }: BinaryExpr): ValueType =>
@@ -158,7 +160,7 @@ class Checker {
     const given = args[signature.selectorAt];
     return {
       ...expr,
-      args: [base, completeInfoSelector(base, given?.kind === 'vector' ? given : undefined)],
+      args: [base, completeInfoSelector(base, given?.kind === 'vector' ? given : undefined, hasSeries)],
     };
   }
 

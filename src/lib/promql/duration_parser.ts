@@ -4,6 +4,7 @@
  */
 import { errorText } from '../base/index.ts';
 import { parseDuration } from '../model/index.ts';
+import { roundHalfAway } from './durations.ts';
 import { parseNumber } from './literals.ts';
 import type { TokenReader } from './token_reader.ts';
 import type { Token } from './tokens.ts';
@@ -45,11 +46,11 @@ export class DurationParser {
     this.#arithmetic = options.durationExpressions;
   }
 
-  /** In brackets: refuses literals that are not above zero. */
+  /** In brackets: refuses literals that round to less than a millisecond. */
   positive(): DurationNode {
     const duration = this.#expression(1);
-    if (duration.kind === 'seconds' && !(duration.seconds > 0)) {
-      this.#reader.fail(duration.span.start, 'duration must be greater than 0');
+    if (duration.kind === 'seconds' && !(roundHalfAway(duration.seconds * 1000) > 0)) {
+      this.#reader.fail(duration.span.start, 'duration must be at least 1ms');
     }
     return duration;
   }
@@ -149,9 +150,9 @@ export class DurationParser {
     reader.expect(',');
     const right = this.#expression(1);
     reader.ascend();
-    reader.expect(')');
+    const { end } = reader.expect(')');
     this.#checkEnabled(word);
-    return { kind, span: { start: left.span.start, end: right.span.end }, left, right };
+    return { kind, span: { start: word.start, end }, left, right };
   }
 
   #wrapped(): DurationNode {

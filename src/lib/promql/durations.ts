@@ -5,8 +5,8 @@
 import { ExecutionError } from './errors.ts';
 import type { DurationNode, DurationOperator } from './tree.ts';
 
-/** 2^63 ns in seconds: what Go's time.Duration holds. */
-const secondsMax = 2 ** 63 / 1e9;
+/** 2^63 ns: what Go's time.Duration holds. */
+const millisecondsMax = Math.floor(2 ** 63 / 1e6);
 
 /** The query's own step and range, which `step()` and `range()` stand for. */
 export interface DurationContext {
@@ -23,18 +23,24 @@ export function resolveDuration(
   const seconds = evaluate(node, context);
   const position = `${node.span.start}:${node.span.end}`;
   if (!Number.isFinite(seconds)) throw new ExecutionError(`${position}: duration is NaN or infinite`);
-  if (seconds <= 0 && sign === 'positive') {
-    throw new ExecutionError(`${position}: duration must be greater than 0`);
+  const milliseconds = roundHalfAway(seconds * 1000);
+  if (milliseconds <= 0 && sign === 'positive') {
+    throw new ExecutionError(`${position}: duration must be at least 1ms`);
   }
-  if (Math.abs(seconds) > secondsMax) throw new ExecutionError(`${position}: duration is out of range`);
-  return Math.trunc(roundNoise(seconds * 1000));
+  if (Math.abs(milliseconds) > millisecondsMax)
+    throw new ExecutionError(`${position}: duration is out of range`);
+  return milliseconds;
 }
 
-/** 0.3 s is 300 ms though 0.3 * 1000 may come out a hair below. */
-function roundNoise(value: number): number {
-  const nearest = Math.round(value);
-  return Math.abs(value - nearest) < 1e-6 ? nearest : value;
+export function roundHalfAway(value: number): number {
+  return value < 0 ? -Math.round(-value) : Math.round(value);
 }
+
+/** `min_of`, which gives NaN only if both are NaN. */
+export const minOf = (a: number, b: number): number => (a > b || Number.isNaN(a) ? b : a);
+
+/** `max_of`, which gives NaN only if both are NaN. */
+export const maxOf = (a: number, b: number): number => (a < b || Number.isNaN(a) ? b : a);
 
 function evaluate(node: DurationNode, context: DurationContext): number {
   switch (node.kind) {
@@ -71,8 +77,8 @@ function arithmetic(op: DurationOperator, left: number, right: number, node: Dur
     case '^':
       return left ** right;
     case 'min_of':
-      return Math.min(left, right);
+      return minOf(left, right);
     case 'max_of':
-      return Math.max(left, right);
+      return maxOf(left, right);
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Expressions, by recursive descent over the tokens. Operators bind as in Prometheus: modifiers and brackets first,
- * then `^` (to the right), signs, `* / % atan2`, `+ -`, comparisons, `and unless`, `or`. Whatever Prometheus finds
- * out while it reads is judged here, at once, so that the first error is its first error; types are judged later.
+ * then `^` (to the right), signs, `* / % atan2 bitand bitor bitxor`, `+ -`, comparisons, `and unless`, `or`. Whatever
+ * Prometheus finds out while it reads is judged here, at once, so that the first error is its first error; types are judged later.
  */
 
 import { DurationParser, parseNumberToken } from './duration_parser.ts';
@@ -56,6 +56,9 @@ const levels: Readonly<Record<BinaryOperator, number>> = {
   '/': 5,
   '%': 5,
   atan2: 5,
+  bitand: 5,
+  bitor: 5,
+  bitxor: 5,
   '^': 6,
 };
 const powerLevel = levels['^'];

@@ -1,5 +1,6 @@
 export { typeOf } from './check.ts';
-export { type DurationContext, resolveDuration } from './durations.ts';
+export { hasSyntaxNewIn011 } from './compat/new_syntax.ts';
+export { type DurationContext, maxOf, minOf, resolveDuration } from './durations.ts';
 export {
   BatchTooLargeError,
   ExecutionError,

@@ -11,8 +11,8 @@ import { kindOfWord, type Token, type TokenKind } from './tokens.ts';
 
 const blanks = /[ \t\r\n]+/y;
 const comment = /#[^\r\n]*/y;
-const word = /[a-zA-Z_:][a-zA-Z0-9_:]*/y;
-const labelName = /[a-zA-Z_][a-zA-Z0-9_]*/y;
+const word = /[\p{L}_:][\p{L}\w:.]*/uy;
+const labelName = /[\p{L}_][\p{L}\w.]*/uy;
 const letters = /[a-zA-Z_]*/y;
 const fillBefore = /[ \t\r\n]*\(/y;
 const numberStart = /\d|\.\d/y;
@@ -84,7 +84,7 @@ export class Lexer {
     if (this.#match(numberStart) !== '') return this.#number();
     if (char === '"' || char === "'") return this.#token('string', scanString(this.#text, this.#at));
     if (char === '`') return this.#token('string', scanRawString(this.#text, this.#at));
-    if (/[a-zA-Z_:]/.test(char)) return this.#inBracket ? this.#wordInBracket(char) : this.#word();
+    if (/[\p{L}_:]/u.test(char)) return this.#inBracket ? this.#wordInBracket(char) : this.#word();
     if ('=!<>'.includes(char)) return this.#comparison(char);
     if (!plainSymbols.includes(char) || char === '}') {
       this.#fail(`unexpected character: ${quoteChar(char)}`);
@@ -103,6 +103,7 @@ export class Lexer {
       this.#inBracket = true;
       this.#inDuration = true;
       this.#hasColon = false;
+      this.#hasDuration = false;
     } else if (kind === ']') this.#inBracket = false;
     return token;
   }
@@ -184,6 +185,7 @@ export class Lexer {
     }
     const known = this.#durationWord();
     if (known === undefined) this.#fail(`unexpected character in duration expression: ${quoteChar(char)}`);
+    this.#hasDuration = true;
     return known;
   }
 

@@ -1,5 +1,6 @@
 /** `offset`, `@`, `anchored`, `smoothed` and ranges: what they may stand behind, and what they make of it. */
 import { parseNumberToken } from './duration_parser.ts';
+import { roundHalfAway } from './durations.ts';
 import type { TokenReader } from './token_reader.ts';
 import type { Token } from './tokens.ts';
 import type { AtModifier, DurationNode, Expr, SubqueryExpr, VectorSelector } from './tree.ts';
@@ -28,7 +29,7 @@ export function applyOffset(reader: TokenReader, expr: Expr, offset: DurationNod
 
 /** An offset of zero can be set once more. */
 function isOffset({ offset }: { readonly offset?: DurationNode }): boolean {
-  return offset !== undefined && !(offset.kind === 'seconds' && Math.round(offset.seconds * 1e9) === 0);
+  return offset !== undefined && !(offset.kind === 'seconds' && roundHalfAway(offset.seconds * 1000) === 0);
 }
 
 /** The `@` has been taken. */
@@ -61,10 +62,6 @@ function fixed(value: number): string {
   if (Number.isFinite(value)) return `${BigInt(value)}.000000`;
   if (Number.isNaN(value)) return 'NaN';
   return value > 0 ? '+Inf' : '-Inf';
-}
-
-function roundHalfAway(value: number): number {
-  return value < 0 ? -Math.round(-value) : Math.round(value);
 }
 
 function modified(reader: TokenReader, expr: Expr, what: string): VectorSelector | SubqueryExpr {

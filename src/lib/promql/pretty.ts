@@ -3,7 +3,7 @@
  * rest is broken at its operands, each a level deeper.
  */
 import { ExecutionError } from './errors.ts';
-import { printAggregateHead, printExpr, printOperator, printSubqueryRange } from './print.ts';
+import { printAggregateHead, printExpr, printedLeft, printOperator, printSubqueryRange } from './print.ts';
 import { childrenOf, type Expr, takesParam, writtenArguments } from './tree.ts';
 
 /** UTF-8 bytes. */
@@ -55,7 +55,7 @@ class Printer {
       case 'call':
         return `${indent}${expr.func}(\n${writtenArguments(expr).map(deeper).join(',\n')}\n${indent})`;
       case 'binary':
-        return `${deeper(expr.lhs)}\n${indent}${printOperator(expr)}\n${deeper(expr.rhs)}`;
+        return `${deeper(printedLeft(expr))}\n${indent}${printOperator(expr)}\n${deeper(expr.rhs)}`;
       case 'aggregate': {
         const param = takesParam(expr.op) && expr.param !== undefined ? `${deeper(expr.param)},\n` : '';
         return `${indent}${printAggregateHead(expr)}(\n${param}${deeper(expr.expr)}\n${indent})`;

@@ -2,7 +2,13 @@
  * The canonical text of an expression, as Prometheus prints it: parsing it again gives an equal tree. The
  * distributed planner ships expressions in this form.
  */
-import { formatDuration, formatFloat, formatFloatG, isValidLabelName } from '../model/index.ts';
+import {
+  formatDuration,
+  formatFloat,
+  formatFloatG,
+  isValidLabelName,
+  isValidMetricName,
+} from '../model/index.ts';
 import { quote } from './literals.ts';
 import {
   type AggregateExpr,
@@ -35,7 +41,7 @@ export function printExpr(expr: Expr): string {
     case 'unary':
       return expr.op + printExpr(expr.expr);
     case 'binary':
-      return `${printExpr(expr.lhs)} ${printOperator(expr)} ${printExpr(expr.rhs)}`;
+      return `${printExpr(printedLeft(expr))} ${printOperator(expr)} ${printExpr(expr.rhs)}`;
     case 'aggregate':
       return printAggregate(expr);
     case 'call':
@@ -47,6 +53,13 @@ export function printExpr(expr: Expr): string {
   }
 }
 
+/** The left operand. A base of `^` that prints with a sign gets parentheses, or the sign would apply to the power. */
+export function printedLeft({ op, lhs }: BinaryExpr): Expr {
+  if (op !== '^') return lhs;
+  const isSigned = lhs.kind === 'unary' || (lhs.kind === 'number' && /^[+-]/.test(printExpr(lhs)));
+  return isSigned ? { kind: 'paren', span: lhs.span, expr: lhs } : lhs;
+}
+
 /** Seconds as a duration literal. */
 function printSeconds(seconds: number): string {
   const text = formatDuration(Math.round(Math.abs(seconds) * 1000));
@@ -54,7 +67,7 @@ function printSeconds(seconds: number): string {
 }
 
 /** A single literal always prints as a duration, inside arithmetic as it was written. */
-function printDuration(node: DurationNode): string {
+export function printDuration(node: DurationNode): string {
   return node.kind === 'seconds' ? printSeconds(node.seconds) : printTerm(node);
 }
 
@@ -87,7 +100,9 @@ function printOffset(offset: DurationNode | undefined): string {
   return ` offset ${printDuration(offset)}`;
 }
 
-function printSelector({ name, matchers: all }: VectorSelector): string {
+/** Names with dots or letters beyond ASCII are quoted, so that earlier releases can read them. */
+function printSelector({ name: written, matchers: all }: VectorSelector): string {
+  const name = isValidMetricName(written, 'legacy') ? written : '';
   const matchers = all
     .filter((one) => one.name !== '__name__' || one.type !== '=' || one.value !== name || name === '')
     .map((matcher) => matcher.toString())

@@ -48,7 +48,7 @@ test('anything else is refused as Prometheus refuses it', () => {
     ['up)', "1:4: parse error: unexpected right parenthesis ')'"],
     ['up{job}', '1:7: parse error: unexpected "}" in label matching, expected label matching operator'],
     ['up{a="b"}{c="d"}', '1:10: parse error: unexpected "{"'],
-    ['up é', "1:4: parse error: unexpected character: 'é'"],
+    ['up €', "1:4: parse error: unexpected character: '€'"],
   ] as const) {
     assert.throws(
       () => parseSelector(text),

@@ -49,6 +49,7 @@ export type FunctionName =
   | 'idelta'
   | 'increase'
   | 'info'
+  | 'integral'
   | 'irate'
   | 'label_join'
   | 'label_replace'
@@ -165,6 +166,7 @@ export const functionSignatures: Readonly<Record<FunctionName, FunctionSignature
   idelta: signature(['matrix'], 'vector'),
   increase: signature(['matrix'], 'vector'),
   info: signature(['vector', 'vector'], 'vector', { optional: 1, experimental: true, selectorAt: 1 }),
+  integral: signature(['matrix', 'scalar'], 'vector', { optional: 1, experimental: true }),
   irate: signature(['matrix'], 'vector'),
   label_join: signature(['vector', 'string', 'string', 'string'], 'vector', {
     optional: Number.POSITIVE_INFINITY,

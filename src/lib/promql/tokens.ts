@@ -31,7 +31,7 @@ const aggregateWords = [
   'sum', 'avg', 'count', 'min', 'max', 'group', 'stddev', 'stdvar', 'topk', 'bottomk', 'quantile', 'count_values',
   'limitk', 'limit_ratio',
 ] as const;
-const wordOperators = ['and', 'or', 'unless', 'atan2'] as const;
+const wordOperators = ['and', 'or', 'unless', 'atan2', 'bitand', 'bitor', 'bitxor'] as const;
 // biome-ignore format: a list of words
 const modifierWords = [
   'by', 'without', 'on', 'ignoring', 'group_left', 'group_right', 'offset', 'bool', 'fill', 'fill_left', 'fill_right',
@@ -55,7 +55,8 @@ const keywords = new Set<string>([...aggregateWords, ...wordOperators, ...modifi
 /** The kind of a word outside braces. */
 export function kindOfWord(word: string): TokenKind {
   const lower = word.toLowerCase();
-  if (keywords.has(lower)) return lower as Keyword;
+  // The Kelvin sign becomes a `k`, but belongs to no keyword.
+  if (keywords.has(lower) && /^\w+$/.test(word)) return lower as Keyword;
   if (lower === 'inf' || lower === 'nan') return 'number';
   return word.includes(':') ? 'metric' : 'identifier';
 }

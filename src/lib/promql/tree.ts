@@ -80,7 +80,7 @@ export interface UnaryExpr {
   readonly expr: Expr;
 }
 
-export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '^' | 'atan2';
+export type ArithmeticOperator = '+' | '-' | '*' | '/' | '%' | '^' | 'atan2' | 'bitand' | 'bitor' | 'bitxor';
 export type ComparisonOperator = '==' | '!=' | '<' | '<=' | '>' | '>=';
 export type TrimOperator = '</' | '>/';
 export type SetOperator = 'and' | 'or' | 'unless';
@@ -157,7 +157,7 @@ export interface RemoteExpr {
 }
 
 /**
- * The parts of native histograms that the enclosing expressions read; the greater value wins. See eval/bucketless.ts.
+ * The parts of native histograms that the enclosing expressions read. See eval/bucketless.ts.
  */
 export const HistogramUse = { unknown: 0, totals: 1, buckets: 2 } as const;
 export type HistogramUse = (typeof HistogramUse)[keyof typeof HistogramUse];
@@ -174,6 +174,8 @@ export interface Fragment {
   /** The result is exact only if selected series that agree in `keys` also agree in `dependents`. */
   readonly dependency?: { readonly keys: readonly string[]; readonly dependents: readonly string[] };
   readonly histogramUse: HistogramUse;
+  /** Nodes of release 0.10.0 may take part, whose `without` keeps `__type__` and `__unit__`. */
+  readonly keepsTypeLabels?: boolean;
   readonly startMs: number;
   readonly endMs: number;
   readonly stepMs: number;

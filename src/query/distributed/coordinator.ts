@@ -4,7 +4,7 @@
  */
 import { type Clock, inSlices, Pace } from '../../lib/base/index.ts';
 import { type PartialResponse, StaleTableError } from '../../lib/model/index.ts';
-import { type Charge, MemoryScope, SeriesApartError } from '../../lib/promql/index.ts';
+import { type Charge, hasSyntaxNewIn011, MemoryScope, SeriesApartError } from '../../lib/promql/index.ts';
 import {
   type DistributedPlan,
   decodePartialInSteps,
@@ -168,7 +168,9 @@ export class Coordinator {
       subqueryStepMs: query.subqueryStepMs,
       countsSteps: query.countsSteps === true,
     };
-    const plan = planOf(parsed, query, liesWhole, placement, may);
+    const mayHaveOlderNodes = this.#replicas.mayHaveOlderNodes === true;
+    const isUnderstood = !mayHaveOlderNodes || !hasSyntaxNewIn011(query.expr);
+    const plan = planOf(parsed, query, isUnderstood ? liesWhole : () => false, placement, may);
     const fragments = new SharedFragments(plan.fragments, gaps, placement.since, query.round);
     const profile = query.explains === true ? new QueryProfile(this.#clock) : undefined;
     const charge = this.#engine.memoryFor(query.limits);
@@ -182,7 +184,14 @@ export class Coordinator {
       const selections = selectorsOf(fragment.expr).map(({ matchers }) => matchers);
       const fetch = (sides: Uint8Array[]): Promise<PartialAggregate> =>
         fanOut.underOneTable(abort, selections, (attempt) =>
-          this.#fetch(fragment, sides, attempt, query, memory.charge, abort),
+          this.#fetch(
+            { ...fragment, keepsTypeLabels: mayHaveOlderNodes },
+            sides,
+            attempt,
+            query,
+            memory.charge,
+            abort,
+          ),
         );
       const partial = await withBroadcastSides(fragment, (side) => evaluate(side, abort), fetch);
       return finishPartial(partial, fragment, paceOf(abort), query.expr).finally(() => memory.resize(0));

@@ -2,7 +2,7 @@
 
 import { encodedSeriesBytes, encodeLabelSets, encodeSeriesInSteps } from '../../formats/series/index.ts';
 import { inSlices, type ReadBudget, type Steps } from '../../lib/base/index.ts';
-import { type HistogramUse, MemoryScope, type Reservation } from '../../lib/promql/index.ts';
+import { type Fragment, type HistogramUse, MemoryScope, type Reservation } from '../../lib/promql/index.ts';
 import {
   bytesOfSeries,
   type Engine,
@@ -43,6 +43,17 @@ export interface ExecutionContext {
 
 type Payload = ReturnType<typeof decodePayload>;
 type LookupPart = Extract<Payload['part'], { case: 'series' }>['value'];
+type PartialPart = Extract<Payload['part'], { case: 'partial' }>['value'];
+
+function fragmentOf(part: PartialPart): Omit<Fragment, 'id' | 'text' | 'expr'> {
+  return {
+    startMs: Number(part.startMs),
+    endMs: Number(part.endMs),
+    stepMs: Number(part.stepMs),
+    histogramUse: part.histogramUse as HistogramUse,
+    keepsTypeLabels: !part.dropsTypeLabels,
+  };
+}
 
 /** Returns the response payload. Rejects with QueryError, StaleTableError, or on a malformed payload. */
 export async function execute(
@@ -82,7 +93,7 @@ export async function execute(
       return inSlices(encodeSeriesInSteps(series, part.value.unneeded), pace);
     }
     case 'partial': {
-      const { expr, startMs, endMs, stepMs, lookbackMs, samplesMax, countsSteps, sides } = part.value;
+      const { expr, lookbackMs, samplesMax, countsSteps, sides } = part.value;
       const subqueryStepMs = Number(part.value.subqueryStepMs);
       const memoryMax = Number(part.value.memoryMax);
       const limits = {
@@ -92,12 +103,7 @@ export async function execute(
         reservation,
         ...(memoryMax === 0 ? {} : { memoryMax }),
       };
-      const range = {
-        startMs: Number(startMs),
-        endMs: Number(endMs),
-        stepMs: Number(stepMs),
-        histogramUse: part.value.histogramUse as HistogramUse,
-      };
+      const range = fragmentOf(part.value);
       const mayOmit = lacks !== undefined && !tellsShards && sides.length === 0;
       if (mayOmit && isEmptyFragment(engine, expr, range.startMs - limits.lookbackMs, range.endMs, lacks))
         return noSeries;

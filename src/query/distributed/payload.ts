@@ -132,6 +132,7 @@ export interface PartialRequest {
   readonly subqueryStepMs: number;
   readonly countsSteps: boolean;
   readonly histogramUse?: HistogramUse;
+  readonly keepsTypeLabels?: boolean;
   readonly memoryMax?: number;
   readonly isEssential?: boolean;
   /** The encoded sides of its joins. */
@@ -152,6 +153,7 @@ export function encodePartialRequest(envelope: Envelope, part: PartialRequest): 
       subqueryStepMs: BigInt(part.subqueryStepMs),
       countsSteps: part.countsSteps,
       histogramUse: part.histogramUse ?? 0,
+      dropsTypeLabels: part.keepsTypeLabels !== true,
       memoryMax: BigInt(part.memoryMax ?? 0),
       isEssential: part.isEssential === true,
       sides: part.sides ?? [],

@@ -85,6 +85,7 @@ function withExecute(replicas: Replicas, execute: Replicas['execute']): Replicas
   return {
     execute,
     near: replicas.near,
+    mayHaveOlderNodes: replicas.mayHaveOlderNodes,
     assignment: (silent, selections) => replicas.assignment(silent, selections),
     shardOfTarget: (job, instance) => replicas.shardOfTarget?.(job, instance),
     ...(replicas.placement && { placement: replicas.placement.bind(replicas) }),

@@ -257,17 +257,33 @@ test('the staleness marker of a histogram ends the series', async () => {
   assert.match(await instant('timestamp(h)', 119_000, nativeStorage), /"60"/);
 });
 
-test('a range function refuses two series with equal result labels even at different steps; an instant function does not', async () => {
+test('series that a function makes equal become one, unless they have a step in common', async () => {
   const early = series({ __name__: 'early' }, [1, 2, 3]);
-  const { timestamps, ...rest } = series({ __name__: 'later' }, [1, 2, 3]);
+  const { timestamps, ...rest } = series({ __name__: 'later' }, [4, 5, 6]);
   const later = { ...rest, timestamps: timestamps.map((at) => at + 900_000) };
   const storage = new GivenStorage([early, later]);
   const range = { startMs: 0, endMs: 1_200_000, stepMs: 60_000, instant: false };
   const selector = '{__name__=~"early|later"}';
-  const error = await errorOf(engine().evaluate(`rate(${selector}[2m])`, range, { storage }, never));
+  for (const [query, values] of [
+    [`abs(${selector})`, '1,2,3,3,3,3,3,4,5,6,6,6,6'],
+    [`max_over_time(${selector}[1m])`, '1,2,3,4,5,6'],
+    [`topk(1, max_over_time(${selector}[1m]))`, '1,2,3,4,5,6'],
+    [`topk(1, max_over_time((${selector} != 3 != 6)[1m:1m]))`, '1,2,4,5'],
+    [`topk(1, max_over_time(last_over_time(${selector}[1m])[1m:1m]))`, '1,2,3,4,5,6'],
+  ] as const) {
+    const { value } = await engine().evaluate(query, range, { storage }, never);
+    assert.deepEqual(
+      value.type === 'matrix' && value.series.map((one) => one.values.join()),
+      [values],
+      query,
+    );
+  }
+  assert.match(
+    await instant(`sum_over_time(max_over_time(${selector}[1m])[30m:1m])`, 1_200_000, storage),
+    /"21"/,
+  );
+  const error = await errorOf(engine().evaluate(`sum(rate(${selector}[20m]))`, range, { storage }, never));
   assert.equal(error.message, 'vector cannot contain metrics with the same labelset');
-  const { value } = await engine().evaluate(`abs(${selector})`, range, { storage }, never);
-  assert.equal(value.type === 'matrix' && value.series.length, 1);
 });
 
 test('sinh and cosh are infinite as soon as exp is', async () => {

@@ -10,7 +10,7 @@ test('the metrics include every query, however few there are', async () => {
   const timings = { evalTotalTime: 0, resultSortTime: 4, queryPreparationTime: 2, innerEvalTime: 3 };
   const stats: StatsJson = {
     timings: { ...timings, execQueueTime: 1, execTotalTime: 0 },
-    samples: { totalQueryableSamples: 5, samplesRead: 5, peakSamples: 5 },
+    samples: { totalQueryableSamples: 5, samplesRead: 5, seriesTouched: 1, peakSamples: 5 },
   };
   const count = async (slice: string, what = 'count'): Promise<string | undefined> =>
     new RegExp(`^prometheus_engine_query_duration_seconds_${what}{slice="${slice}"} (.*)$`, 'm').exec(

@@ -22,6 +22,7 @@ export interface StatsJson {
     readonly totalQueryableSamples: number;
     readonly samplesReadPerStep?: readonly (readonly [number, number])[];
     readonly samplesRead: number;
+    readonly seriesTouched: number;
     readonly peakSamples: number;
   };
 }
@@ -52,6 +53,7 @@ export function statsJson(
       totalQueryableSamples: stats?.samples.totalSamples ?? 0,
       ...(readPerStep && { samplesReadPerStep: points(readPerStep) }),
       samplesRead: stats?.samples.samplesRead ?? 0,
+      seriesTouched: stats?.samples.series ?? 0,
       peakSamples: stats?.samples.peakSamples ?? 0,
     },
   };

@@ -28,12 +28,13 @@ export function filterMatcher(parameter: string): string {
   return `${name}${operator[0]}~${JSON.stringify(values.map(inRegex).join('|'))}`;
 }
 
-const tokenPattern = /"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|`[^`]*`?|#.*|[\w:.$]+|\S/g;
+const tokenPattern = /"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|`[^`]*`?|#.*|[\p{L}\w:.$]+|\S/gu;
 const beforeLabelList = /^(by|without|on|ignoring|group_left|group_right)$/i;
-const keyword = /^(and|or|unless|atan2|bool|offset|group_left|group_right|anchored|smoothed)$/i;
+const keyword =
+  /^(and|or|unless|atan2|bitand|bitor|bitxor|bool|offset|group_left|group_right|anchored|smoothed)$/i;
 
 function isMetricName(before: string, token: string, next: string): boolean {
-  if (!/^[a-z_:]/i.test(token) || /^(inf|nan)$/i.test(token) || /^(\(|\{|by|without)$/i.test(next))
+  if (!/^[\p{L}_:]/u.test(token) || /^(inf|nan)$/i.test(token) || /^(\(|\{|by|without)$/i.test(next))
     return false;
   return !keyword.test(token) || /^[(,]?$/.test(before);
 }

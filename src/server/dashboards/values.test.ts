@@ -85,6 +85,10 @@ test('a filter is added to every selector and to nothing else', async () => {
   await fc.assert(property, { seed: 1, numRuns: 200 });
 });
 
+test('an ad hoc filter goes behind a name with dots or letters beyond ASCII, and behind no bitwise operator', () => {
+  assert.equal(withMatchers('größe.bytes bitand mask', 'F'), 'größe.bytes{F} bitand mask{F}');
+});
+
 test('a panel names the variables and options that change its values and are not supported', async () => {
   const list = [
     { name: 'app', type: 'query', datasource: { type: 'loki' }, current: { value: 'shop' } },

@@ -9,6 +9,7 @@ test('names and patterns are found, and labels, functions, strings and comments 
     'sum by (job) (rate(a:b{c="d}", e=~"f"}[5m:1m] offset 1h)) / on (g) group_left (h) i # j': 'a:b i',
     'label_replace({"a.b", c="d"}, "e", "$1", "f", "g") or {__name__="h"}': 'a.b h',
     '{__name__=~"node_\\\\w+"} unless {__name__!="a"} or {__name__=~".+"} or {job="b"}': '~node_\\w+',
+    'http.größe{a.b="c"} bitand 4 > 0.5': 'http.größe',
     'rate(node_$kind[$__rate_interval]) > $limit': '~node_.*',
   };
   for (const [query, keys] of Object.entries(cases)) assert.equal([...namedMetrics(query)].join(' '), keys);

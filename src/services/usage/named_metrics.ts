@@ -14,10 +14,10 @@ const tokenPattern = new RegExp(
     String.raw`'[^'\\]*(?:\\.[^'\\]*)*'?`,
     '`[^`]*`?',
     '#.*',
-    String.raw`(?:[\w:]+|${variable})+`,
+    String.raw`(?:[\p{L}\w:.]+|${variable})+`,
     String.raw`[=!]~|!=|\S`,
   ].join('|'),
-  'g',
+  'gu',
 );
 const beforeLabelList = new Set(['by', 'without', 'on', 'ignoring', 'group_left', 'group_right']);
 const keywords = new Set([
@@ -26,6 +26,9 @@ const keywords = new Set([
   'or',
   'unless',
   'atan2',
+  'bitand',
+  'bitor',
+  'bitxor',
   'bool',
   'offset',
   'anchored',
@@ -66,7 +69,7 @@ export function namedMetrics(query: string): Set<MetricKey> {
     else if (token === '[') closer = ']';
     else if (token === '(' && beforeLabelList.has(before.toLowerCase())) closer = ')';
     else if (
-      /^[a-z_:$]/i.test(token) &&
+      /^[\p{L}_:$]/u.test(token) &&
       !keywords.has(token.toLowerCase()) &&
       !/^(\(|by|without)$/i.test(next)
     ) {

@@ -29,7 +29,7 @@ const record: QueryRecord = {
     seriesMax: 0,
   },
   origin: { ruleGroup: { file: 'rules.yml', name: 'g' } },
-  stats: { timings, samples: { totalQueryableSamples: 5, samplesRead: 5, peakSamples: 2 } },
+  stats: { timings, samples: { totalQueryableSamples: 5, samplesRead: 5, seriesTouched: 1, peakSamples: 2 } },
 };
 
 async function world(context: TestContext): Promise<{ log: QueryLog; path: string; registry: Registry }> {

@@ -32,11 +32,11 @@ export class ScriptError extends Error {
 }
 
 const labelPattern =
-  /\s*(?:([a-zA-Z_][a-zA-Z0-9_.]*)|("(?:[^"\\]|\\.)*"))\s*(?:=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`))?\s*(,|\})/y;
+  /\s*(?:([\p{L}_][\p{L}\w.]*)|("(?:[^"\\]|\\.)*"))\s*(?:=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|`[^`]*`))?\s*(,|\})/uy;
 
 /** Reads `name{a="b"}`; gives the rest of the line too. */
 export function parseMetric(text: string): { labels: Labels; rest: string } {
-  const name = /^[a-zA-Z_:][a-zA-Z0-9_:]*/.exec(text)?.[0] ?? '';
+  const name = /^[\p{L}_:][\p{L}\w:.]*/u.exec(text)?.[0] ?? '';
   let at = name.length;
   const pairs: [string, string][] = name === '' ? [] : [['__name__', name]];
   if (text[at] !== '{') return { labels: Labels.fromPairs(pairs), rest: text.slice(at) };

@@ -142,6 +142,7 @@ test('statistics, plans, the query log and rules that record histograms', async 
   assert.deepEqual(Object.keys(some.data?.stats?.samples ?? {}), [
     'totalQueryableSamples',
     'samplesRead',
+    'seriesTouched',
     'peakSamples',
   ]);
   const calls = some.data?.stats?.nodes ?? [];

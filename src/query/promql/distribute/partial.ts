@@ -56,7 +56,7 @@ export const parseFragment = (engine: Engine, fragmentText: string): Expr =>
 export async function evaluatePartial(
   engine: Engine,
   fragmentText: string,
-  range: QueryRange & Partial<Pick<Fragment, 'histogramUse'>>,
+  range: QueryRange & Partial<Pick<Fragment, 'histogramUse' | 'keepsTypeLabels'>>,
   storage: Storage,
   signal: AbortSignal,
   { sides = [], reportedLabels = [], addsDefault = false, ...options }: PartialOptions = {},

@@ -16,7 +16,11 @@ test('buckets are left out where only counts and sums are read', () => {
 test('buckets are kept where a function or operator reads them, and below subqueries', () => {
   assert.deepEqual(bucketless('histogram_sum(a </ 1)'), []);
   assert.deepEqual(bucketless('histogram_count(rate(a[5m:1m]))'), []);
-  assert.deepEqual(bucketless('histogram_quantile(0.5, histogram_count(a))'), []);
+  assert.deepEqual(
+    bucketless('histogram_count(a + b) + histogram_sum(c == d) + histogram_avg(changes(e[1m]))'),
+    [],
+  );
+  assert.deepEqual(bucketless('histogram_count(a and histogram_stddev(b))'), ['a']);
   assert.deepEqual(bucketless('max_over_time(histogram_count(a)[5m:1m])'), []);
 });
 

@@ -1,24 +1,30 @@
 /**
  * Selectors that need only the counts and sums of histograms: those below histogram_count, histogram_sum or
- * histogram_avg, unless an operator reads buckets. As in Prometheus, they return histograms without buckets, so
- * incompatible buckets cause no annotations. Counter resets detected in the buckets are kept as hints.
+ * histogram_avg, if everything in between is known not to read buckets. As in Prometheus, they return histograms without
+ * buckets, so incompatible buckets cause no annotations. Counter resets detected in the buckets are kept as hints.
  */
 import { childrenOf, type Expr, HistogramUse, type VectorSelector } from '../../../lib/promql/index.ts';
 
 const readsTotals: ReadonlySet<string> = new Set(['histogram_count', 'histogram_sum', 'histogram_avg']);
-const readsBuckets: ReadonlySet<string> = new Set([
-  'histogram_quantile',
-  'histogram_quantiles',
-  'histogram_fraction',
+/** Functions, aggregations and operators. `+` and `-` are missing, because the added hints would look like conflicting resets. */
+const ignoresBuckets: ReadonlySet<string> = new Set([
+  ...['rate', 'increase', 'irate', 'delta', 'idelta'],
+  ...['sum', 'avg', 'first', 'last', 'count', 'present', 'absent', 'ts_of_first', 'ts_of_last'].map(
+    (name) => `${name}_over_time`,
+  ),
+  ...['label_replace', 'label_join', 'sort_by_label', 'sort_by_label_desc', 'info'],
+  ...['sum', 'avg', 'count', 'group', 'limitk', 'limit_ratio'],
+  ...['*', '/', 'and', 'or', 'unless'],
 ]);
 
 /** How a node uses its operands' histograms, given the `use` of its own result. */
 export function useBelow(node: Expr, use: HistogramUse): HistogramUse {
-  const func = node.kind === 'call' ? node.func : '';
-  const isTrim = node.kind === 'binary' && (node.op === '</' || node.op === '>/');
   // A subquery skips samples, so resets must be looked for in the buckets of those that it has.
-  if (node.kind === 'subquery' || isTrim || readsBuckets.has(func)) return HistogramUse.buckets;
-  return use === HistogramUse.unknown && readsTotals.has(func) ? HistogramUse.totals : use;
+  if (node.kind === 'subquery' || use === HistogramUse.buckets) return HistogramUse.buckets;
+  if (node.kind !== 'call' && node.kind !== 'aggregate' && node.kind !== 'binary') return use;
+  const name = node.kind === 'call' ? node.func : node.op;
+  if (readsTotals.has(name)) return HistogramUse.totals;
+  return ignoresBuckets.has(name) ? use : HistogramUse.unknown;
 }
 
 /** The selectors below `expr` whose buckets nobody reads. */

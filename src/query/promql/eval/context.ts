@@ -34,7 +34,7 @@ export interface QueryOptions {
   /** Series carry the types of their metrics as labels. */
   readonly typeLabels: boolean;
   /** Present if the expression is a fragment that other workers evaluate over other series. */
-  readonly fragment?: Partial<Pick<Fragment, 'histogramUse'>> | undefined;
+  readonly fragment?: Partial<Pick<Fragment, 'histogramUse' | 'keepsTypeLabels'>> | undefined;
 }
 
 /** The sample counts of an expression's result. */

@@ -21,6 +21,7 @@ import { mayPass, passBinary } from './binary/passing_binary.ts';
 import { vectorBytes } from './column_bytes.ts';
 import type { Evaluator, QueryContext, ResultSamples } from './context.ts';
 import type { Grid } from './grid.ts';
+import { mayMergeSeries } from './name_collisions.ts';
 import { SampleCounts } from './sample_counts.ts';
 import { evaluateSelector, passSelector } from './selector.ts';
 import {
@@ -122,7 +123,8 @@ export class TreeEvaluator implements Evaluator {
     if (node.kind === 'vector') return (take) => passSelector(node, this, take);
     if (node.kind === 'binary' && mayPass(node, this.context)) return (take) => passBinary(node, this, take);
     const pass = node.kind === 'call' ? functionTable[node.func].pass : undefined;
-    return node.kind === 'call' && pass !== undefined ? (take) => pass(node, this, take) : undefined;
+    if (node.kind !== 'call' || pass === undefined || mayMergeSeries(node, this.context)) return undefined;
+    return (take) => pass(node, this, take);
   }
 
   async scalar(expr: Expr): Promise<Float64Array> {

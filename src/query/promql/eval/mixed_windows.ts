@@ -116,10 +116,12 @@ export function* runMixedWindows(
     read += size;
     if (size > windowMax) windowMax = size;
     if (size === 0) continue;
-    counts.queried.addAt(step, size);
     // The size of all samples up to the window's end.
     const end = floats.to + (sizes[histograms.to] as number);
-    if (range.isSubquery !== true) counts.read.addAt(step, Math.min(size, end - countedTo));
+    if (range.isSubquery !== true) {
+      counts.queried.addAt(step, size);
+      counts.read.addAt(step, Math.min(size, end - countedTo));
+    }
     countedTo = end;
     for (let i = 0; i < args.length; i++) stepArgs[i] = args[i]?.[step] as number;
     const result = kernel(window, stepArgs, notes);

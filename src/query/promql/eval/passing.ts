@@ -1,15 +1,8 @@
 /** Streamed series, whose columns the next series overwrites. An aggregation never holds streamed input in full. */
-import {
-  type HistogramColumn,
-  type Labels,
-  LabelsIndex,
-  labelCache,
-  metadataLabels,
-} from '../../../lib/model/index.ts';
-import { ExecutionError } from '../../../lib/promql/index.ts';
+import { type HistogramColumn, type Labels, labelCache, metadataLabels } from '../../../lib/model/index.ts';
 import type { StepSeries } from '../types.ts';
 import type { StepCells } from './step_columns.ts';
-import { hasSameMetadata, sameLabelsetMessage, withoutMetadata } from './values.ts';
+import { hasSameMetadata, withoutMetadata } from './values.ts';
 
 export interface PassingCells extends StepCells {
   readonly histograms?: HistogramColumn | undefined;
@@ -151,30 +144,20 @@ export class LabelPlace {
   }
 }
 
-/** dropNamesOfWindows for streamed series. */
+/** dropNames for streamed series, which must differ in more than their metadata. */
 export class PassingNames {
   readonly #delayed: boolean;
-  readonly #passed: Labels[] = [];
-  /** Detects duplicate label sets. Created at the first series whose metadata differs. */
-  #keys: LabelsIndex | undefined;
+  #first: Labels | undefined;
+  #isUniform = true;
 
   constructor(delayed: boolean) {
     this.#delayed = delayed;
   }
 
-  /** Drops the metric name. Throws ExecutionError if an earlier series has the same remaining labels. */
   drop(series: StepSeries): StepSeries {
     if (this.#delayed) return series.dropName === true ? series : { ...series, dropName: true };
-    const first = this.#passed[0] ?? series.labels;
-    if (this.#keys === undefined && hasSameMetadata(first, series.labels)) {
-      this.#passed.push(series.labels);
-      return new NamelessSeries(series, true);
-    }
-    this.#keys ??= new LabelsIndex();
-    for (const labels of this.#passed.splice(0)) this.#keys.add(withoutMetadata(labels));
-    const nameless = new NamelessSeries(series, false);
-    const { size } = this.#keys;
-    if (this.#keys.add(nameless.labels) < size) throw new ExecutionError(sameLabelsetMessage);
-    return nameless;
+    this.#first ??= series.labels;
+    this.#isUniform &&= hasSameMetadata(this.#first, series.labels);
+    return new NamelessSeries(series, this.#isUniform);
   }
 }

@@ -105,6 +105,19 @@ test('samples per step, total samples and peak samples are counted as in Prometh
   }
 });
 
+test('each range of a subquery counts what its steps have queried, and not their results', async () => {
+  for (const [query, perStep] of [
+    ['max_over_time(rate(c[5m])[2m:1m])', 2 * 15],
+    ['sum_over_time((c + c)[4m:1m] offset 2m)', 4 * 6],
+    ['sum_over_time(sum(c)[3m:1m] @ 600)', 3 * 3],
+    ['sum_over_time(vector(1)[3m:1m])', 0],
+  ] as const) {
+    assert.deepEqual([...((await counted(query)).samplesPerStep ?? [])], [perStep, perStep, perStep], query);
+    const { stats } = await engine.evaluate(query, range, { storage: storage() }, never);
+    assert.equal(stats.samples.totalSamples, 3 * perStep, query);
+  }
+});
+
 test('a sample counts as read at the first step that needs it', async () => {
   const read: readonly [query: string, perStep: number[]][] = [
     ['1', [0, 0, 0]],

@@ -1,6 +1,6 @@
 /**
  * Counts the samples of a query as Prometheus does. The *queried* ones are each value of a selector at each step, the whole
- * range of a range selector at each step, and of a subquery only what its ranges cover. The *read* ones count a sample of a range
+ * range of a range selector at each step, and for each range of a subquery what its steps have queried. The *read* ones count a sample of a range
  * only at the first step that has it, and of a subquery what its selectors read. A histogram counts by its size.
  * Whole columns are counted at once, and single steps only on request.
  */
@@ -67,11 +67,11 @@ export class SampleCounts {
     this.read.addAt(step, samples);
   }
 
-  addWindows(windows: CountedWindows, areRead: boolean): void {
+  addWindows(windows: CountedWindows): void {
     const { queried, read } = this;
     if (queried.perStep === undefined && read.perStep === undefined) {
       queried.total += windows.samples;
-      if (areRead) read.total += windows.distinctSamples;
+      read.total += windows.distinctSamples;
       return;
     }
     const { from, to } = windows;
@@ -80,7 +80,7 @@ export class SampleCounts {
       const end = to[step] as number;
       if (end === first) continue;
       queried.addAt(step, end - first);
-      if (areRead) read.addAt(step, end - Math.max(first, readTo));
+      read.addAt(step, end - Math.max(first, readTo));
       readTo = end;
     }
   }
@@ -92,24 +92,40 @@ export class SampleCounts {
   }
 
   /**
-   * Adds what a subquery has read on the grid `inner`. Each inner step counts at the first of `windows` that has it, and not at all
-   * between two of them. `windows` are the right edges.
+   * Adds the counts of a subquery on the grid `inner`. An inner step counts as read at the first of `windows` that has it, and not at
+   * all between two of them. `windows` are the right edges, whose step is 0 under `@`.
    */
-  addSubquery({ read }: SampleCounts, inner: Grid, windows: Grid, rangeMs: number): void {
+  addSubquery({ queried, read }: SampleCounts, inner: Grid, windows: Grid, rangeMs: number): void {
+    this.#addQueried(queried, inner, windows, rangeMs);
     let rest = read.total;
     for (const [i, samples] of read.perStep?.entries() ?? []) {
       const timeMs = inner.startMs + i * inner.stepMs;
-      const step = Math.max(0, Math.ceil((timeMs - windows.startMs) / windows.stepMs));
+      const step = timeMs > windows.startMs ? Math.ceil((timeMs - windows.startMs) / windows.stepMs) : 0;
       if (timeMs > windows.startMs + step * windows.stepMs - rangeMs) this.read.addAt(step, samples);
       rest -= samples;
     }
     this.read.addAt(0, rest);
   }
 
+  /** Each window counts all of its inner steps. Samples whose step was not counted are taken to be spread evenly. */
+  #addQueried({ total, perStep }: Tally, inner: Grid, windows: Grid, rangeMs: number): void {
+    const stepsUpTo = (timeMs: number): number =>
+      Math.min(inner.steps, Math.max(0, Math.floor((timeMs - inner.startMs) / inner.stepMs) + 1));
+    const sums = [0];
+    for (const samples of perStep ?? []) sums.push((sums.at(-1) as number) + samples);
+    const evenShare = (total - (sums.at(-1) as number)) / inner.steps;
+    for (let step = 0; step < windows.steps; step++) {
+      const endMs = windows.startMs + step * windows.stepMs;
+      const from = stepsUpTo(endMs - rangeMs);
+      const to = stepsUpTo(endMs);
+      this.queried.addAt(step, (sums[to] ?? 0) - (sums[from] ?? 0) + (to - from) * evenShare);
+    }
+  }
+
   get stats(): Counted {
     const { queried, read } = this;
     return {
-      totalSamples: queried.total,
+      totalSamples: Math.round(queried.total),
       samplesRead: read.total,
       ...(queried.perStep && { samplesPerStep: queried.perStep }),
       ...(read.perStep && { readPerStep: read.perStep }),

@@ -224,16 +224,6 @@ export function* dropNames(series: StepSeries[], delayed: boolean): Steps<StepSe
   return mayCollide ? yield* mergeSameLabels(dropped) : dropped;
 }
 
-/**
- * As dropNames, for functions of range vectors: two series that become one are refused even if they have no step in
- * common, as in Prometheus.
- */
-export function* dropNamesOfWindows(series: StepSeries[], delayed: boolean): Steps<StepSeries[]> {
-  const dropped = yield* dropNames(series, delayed);
-  if (dropped.length < series.length) throw new ExecutionError(sameLabelsetMessage);
-  return dropped;
-}
-
 /** Whether the metadata labels are equal, so that distinct label sets stay distinct without them. */
 export function hasSameMetadata(a: Labels, b: Labels): boolean {
   const x = a.flat;

@@ -38,7 +38,7 @@ export interface RangeShape {
   readonly extension?: Extension;
   /** How far beyond the range an extended window looks. */
   readonly lookbackMs: number;
-  /** Its samples are computed, so they do not count as read. */
+  /** Its samples are computed, so they are not counted. */
   readonly isSubquery?: boolean;
 }
 
@@ -69,6 +69,8 @@ export class Window {
   endMs = 0;
   /** If set, `from..to` may include samples outside the window's edges. */
   extension: Extension | undefined;
+  /** The time after which samples are seen: `startMs`, or earlier in an extended window. */
+  reachMs = 0;
   /** The evaluation time, which offset and `@` do not move. */
   stepMs = 0;
   /** Set by a kernel that returns true. */
@@ -160,11 +162,16 @@ export function rangeSource(expr: Expr, evaluator: Evaluator): RangeSource {
       if (grid.steps === 0) return;
       const { counts, grid: outer } = evaluator;
       const hasGaps = outer.steps > 1 && outer.stepMs > range.rangeMs;
-      const inner = new SampleCounts(undefined, hasGaps || counts.read.perStep ? grid.steps : undefined);
+      const inner = new SampleCounts(
+        counts.queried.perStep && grid.steps,
+        hasGaps || counts.read.perStep ? grid.steps : undefined,
+      );
       await evaluator.context.insideSubquery(() =>
         evaluator.on(grid, inner).each(node.expr, (one) => take(withoutResetHints(toColumns(one, times)))),
       );
-      counts.addSubquery(inner, grid, { ...outer, startMs: lookupMs(outer, range.shift, 0) }, range.rangeMs);
+      const startMs = lookupMs(outer, range.shift, 0);
+      const stepMs = lookupMs(outer, range.shift, 1) - startMs;
+      counts.addSubquery(inner, grid, { ...outer, startMs, stepMs }, range.rangeMs);
     },
   };
 }
@@ -286,8 +293,10 @@ export function* runWindows(
     read += window.count;
     if (window.count > windowMax) windowMax = window.count;
     if (window.count === 0) continue;
-    counts.queried.addAt(step, window.count);
-    if (range.isSubquery !== true) counts.read.addAt(step, window.to - Math.max(window.from, countedTo));
+    if (range.isSubquery !== true) {
+      counts.queried.addAt(step, window.count);
+      counts.read.addAt(step, window.to - Math.max(window.from, countedTo));
+    }
     countedTo = window.to;
     for (let i = 0; i < args.length; i++) stepArgs[i] = args[i]?.[step] as number;
     if (!kernel(window, stepArgs)) continue;
@@ -308,6 +317,7 @@ export function moveWindow(window: Window, range: RangeShape, grid: Grid, step: 
   window.extension = extension;
   const fromMs = extension === undefined ? window.startMs : window.startMs - lookbackMs;
   const toMs = extension === 'smoothed' ? window.endMs + lookbackMs : window.endMs;
+  window.reachMs = fromMs;
   while (window.to < timestamps.length && (timestamps[window.to] as number) <= toMs) window.to++;
   while (window.from < window.to && (timestamps[window.from] as number) <= fromMs) window.from++;
 }

@@ -2,7 +2,7 @@
  * absent and absent_over_time: 1 at the steps at which nothing was found, with the labels that the selector's
  * equality matchers imply.
  */
-import { type Labels, LabelsBuilder, MatchType, metricNameLabel } from '../../../lib/model/index.ts';
+import { type Labels, LabelsBuilder, MatchType, metadataLabels } from '../../../lib/model/index.ts';
 import { type Expr, unwrapParens } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { isEmptyColumn, type VectorValue } from '../eval/values.ts';
@@ -19,7 +19,7 @@ function impliedLabels(expr: Expr): Labels {
   if (selector.kind !== 'vector') return builder.labels();
   const seen = new Set<string>();
   for (const { name, type, value } of selector.matchers) {
-    if (name === metricNameLabel) continue;
+    if (metadataLabels.has(name)) continue;
     if (type === MatchType.Equal && !seen.has(name)) {
       builder.set(name, value);
       seen.add(name);

@@ -24,7 +24,7 @@ const eraDays = 146_097;
 const epochDays = 719_468;
 
 export function civilTime(seconds: number): CivilTime {
-  const whole = Math.trunc(seconds);
+  const whole = Math.floor(seconds);
   if (Number.isSafeInteger(whole)) {
     const days = Math.floor(whole / dayLength);
     return { days, secondOfDay: whole - days * dayLength, ...dateOf(days) };

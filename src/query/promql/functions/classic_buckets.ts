@@ -37,7 +37,7 @@ export function* collectFamilies(
     if (endsStep(i)) yield;
     const text = one.labels.get(bucketLabel);
     const bound = parseFloatText(text);
-    if (bound === undefined) {
+    if (bound === undefined || Number.isNaN(bound)) {
       const name = namesKnown ? forMetric(one.labels.metricName) : '';
       const reason = 'is missing or has a malformed value of';
       annotations.warn(`bucket label "le" ${reason} ${JSON.stringify(text)}${name}`, span);

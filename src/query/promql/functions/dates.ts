@@ -21,7 +21,10 @@ function datePart(part: (time: CivilTime) => number): FunctionSpec {
       }
       const series = floatsOnly((await evaluator.vector(argument(call, 0))).series);
       for (const { values } of series) {
-        for (let i = 0; i < values.length; i++) values[i] = part(civilTime(values[i] as number));
+        for (let i = 0; i < values.length; i++) {
+          const seconds = values[i] as number;
+          values[i] = Number.isFinite(seconds) ? part(civilTime(seconds)) : Number.NaN;
+        }
         if (evaluator.context.due) await evaluator.context.pause();
       }
       return named(series, evaluator);

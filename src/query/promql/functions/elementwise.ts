@@ -106,6 +106,6 @@ export const elementwiseFunctions: FunctionFamily<
   asinh: elementwise(Math.asinh),
   acosh: elementwise(Math.acosh),
   atanh: elementwise(Math.atanh),
-  rad: elementwise((value) => (value * Math.PI) / 180),
-  deg: elementwise((value) => (value * 180) / Math.PI),
+  rad: elementwise((value) => value * (Math.PI / 180)),
+  deg: elementwise((value) => value * (180 / Math.PI)),
 };

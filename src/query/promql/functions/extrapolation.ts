@@ -89,8 +89,9 @@ export function betweenEdges(
   extension: Extension,
   isCounter: boolean,
   isRate: boolean,
+  starts?: Float64Array,
 ): boolean {
-  const change = edgeDifference(window, extension, isCounter);
+  const change = edgeDifference(window, extension, isCounter, starts);
   if (change === undefined) return false;
   window.result = isRate ? change / ((window.endMs - window.startMs) / 1000) : change;
   return true;

@@ -20,7 +20,6 @@ import { type ColumnSource, PassingColumns, StepColumns } from '../eval/step_col
 import {
   anyPresent,
   dropNames,
-  dropNamesOfWindows,
   floatsOnly,
   type TakeSeries,
   type Value,
@@ -188,16 +187,11 @@ export function windowed(kernel: WindowKernel, options: WindowFunctionOptions = 
     keepsName: options.keepsName === true,
     evaluate: async (call, evaluator) => {
       const series: StepSeries[] = [];
-      const { delayedNameRemoval } = evaluator.context.options;
       const cells = new StepColumns(evaluator);
       const args = await run(call, evaluator, cells, (one) => void series.push(cells.counted(one)));
       check?.(call, evaluator, usedArguments(args, series));
       if (options.inspect !== undefined) series.forEach(inspector(options, call, evaluator));
-      if (options.keepsName === true) return { type: 'vector', series };
-      return {
-        type: 'vector',
-        series: await inSlices(dropNamesOfWindows(series, delayedNameRemoval), evaluator.context),
-      };
+      return options.keepsName === true ? { type: 'vector', series } : named(series, evaluator);
     },
     ...(check === undefined
       ? { pass: (call, evaluator, take) => pass(run, options, call, evaluator, take) }
@@ -261,20 +255,32 @@ export function checkExtension(
   throw new ExecutionError(`${extension} modifier can only be used with: ${users} - not with ${call.func}`);
 }
 
-/** Warns when a quantile is not between 0 and 1, once per distinct value up to a bound. */
+/** Warns when a quantile is not between 0 and 1. */
 export function checkQuantile(
   call: CallExpr,
   evaluator: Evaluator,
   index: number,
   quantiles: Float64Array,
 ): void {
-  const { span } = argument(call, index);
+  warnOfArguments(call, evaluator, index, quantiles, (q) =>
+    q >= 0 && q <= 1 ? undefined : `quantile value should be between 0 and 1, got ${formatFloatG(q)}`,
+  );
+}
+
+/** Warns of the invalid values of a scalar argument, once per distinct value up to a bound. */
+export function warnOfArguments(
+  call: CallExpr,
+  evaluator: Evaluator,
+  index: number,
+  values: Float64Array,
+  problemOf: (value: number) => string | undefined,
+): void {
   const seen = new Set<number>();
-  for (const q of quantiles) {
-    if ((q >= 0 && q <= 1) || seen.has(q) || seen.size >= quantileWarningsMax) continue;
-    seen.add(q);
-    const text = `quantile value should be between 0 and 1, got ${formatFloatG(q)}`;
-    evaluator.context.annotations.warn(text, span);
+  for (const value of values) {
+    const text = seen.has(value) || seen.size >= argumentWarningsMax ? undefined : problemOf(value);
+    if (text === undefined) continue;
+    seen.add(value);
+    evaluator.context.annotations.warn(text, argument(call, index).span);
   }
 }
-const quantileWarningsMax = 100;
+const argumentWarningsMax = 100;

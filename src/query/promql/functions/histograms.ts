@@ -10,7 +10,6 @@ import {
   isValidLabelName,
   type Labels,
   LabelsMap,
-  metricNameLabel,
   quoteGo,
 } from '../../../lib/model/index.ts';
 import {
@@ -315,8 +314,6 @@ const histogramFraction: FunctionSpec = {
   },
 };
 
-const nameOnly: ReadonlySet<string> = new Set([metricNameLabel]);
-
 /** A float of each native histogram; floats have no result. */
 function ofHistogram(apply: (histogram: HistogramRow) => number): FunctionSpec {
   return {
@@ -334,10 +331,7 @@ function ofHistogram(apply: (histogram: HistogramRow) => number): FunctionSpec {
       if (input.kind === 'binary')
         await takeAll((await evaluator.vector(input)).series, take, evaluator.context);
       else await evaluator.each(input, take);
-      if (evaluator.context.options.delayedNameRemoval) return named(results, evaluator);
-      // Unlike other functions, these keep the type and unit labels until the end of the query.
-      const unnamed = results.map((one) => ({ ...one, labels: one.labels.without(nameOnly) }));
-      return { type: 'vector', series: await inSlices(mergeSameLabels(unnamed), evaluator.context) };
+      return named(results, evaluator);
     },
   };
 }

@@ -9,6 +9,7 @@ import {
   type Labels,
   LabelsBuilder,
   type Matcher,
+  metadataLabels,
   metricNameLabel,
 } from '../../../lib/model/index.ts';
 import { ExecutionError, type VectorSelector } from '../../../lib/promql/index.ts';
@@ -72,14 +73,11 @@ async function refuseHistograms(
   }
 }
 
-/** Info series whose identifying labels occur among the targets. */
+/** Info series with the identifying labels of a target. A series that has none of them is no target. */
 function ofTargets(targets: readonly StepSeries[]): (series: StepSeries) => boolean {
-  const values = identifyingLabels.map((name) => ({
-    name,
-    values: new Set(targets.map(({ labels }) => labels.get(name)).filter((value) => value !== '')),
-  }));
-  const known = values.filter((label) => label.values.size > 0);
-  return ({ labels }) => known.length > 0 && known.every((label) => label.values.has(labels.get(label.name)));
+  const identified = targets.filter(({ labels }) => identifyingLabels.some((name) => labels.has(name)));
+  const keys = new Set(identified.map(({ labels }) => targetKey(labels)));
+  return ({ labels }) => keys.has(targetKey(labels));
 }
 
 function targetKey(labels: Labels): string {
@@ -185,7 +183,7 @@ class Joiner {
   }
 
   #add(added: LabelsBuilder, base: Labels, name: string, value: string): void {
-    if (name === metricNameLabel) return;
+    if (metadataLabels.has(name)) return;
     if (this.#names.size > 0 && !this.#names.has(name)) return;
     const other = added.get(name);
     if (other !== '' && other !== value) throw new ExecutionError(`conflicting label: ${name}`);

@@ -28,10 +28,11 @@ export function extrapolatedMixed(isCounter: boolean, isRate: boolean): MixedKer
     const { floats, histograms } = window;
     if (floats.count > 0 && histograms.count > 0) return void notes.mixedTypes();
     if (histograms.count > 0) return histogramRate(window, isCounter, isRate, notes);
+    const starts = isCounter ? window.floatStarts : undefined;
     if (floats.extension !== undefined) {
-      return betweenEdges(floats, floats.extension, isCounter, isRate) ? floats.result : undefined;
+      return betweenEdges(floats, floats.extension, isCounter, isRate, starts) ? floats.result : undefined;
     }
-    return floatRate(floats, isCounter ? window.floatStarts : undefined, isCounter, isRate, notes);
+    return floatRate(floats, starts, isCounter, isRate, notes);
   };
 }
 
@@ -68,14 +69,14 @@ function histogramRate(
   notes: SeriesNotes,
 ): HistogramRow | undefined {
   const { timestamps, from, to, extension } = window;
+  const starts = isCounter ? histogramStarts : undefined;
   if (extension !== undefined) {
-    const difference = histogramEdgeDifference(window, extension, isCounter, notes);
+    const difference = histogramEdgeDifference(window, extension, isCounter, starts, notes);
     if (difference === undefined) return undefined;
     builder.copy(difference);
     builder.compact(CounterResetHint.Gauge);
     return isRate ? builder.divide((window.endMs - window.startMs) / 1000) : builder.row;
   }
-  const starts = isCounter ? histogramStarts : undefined;
   const first = window.column.row(from, earlier);
   let change: HistogramRow | undefined;
   if (to - from > 1) {

@@ -50,9 +50,7 @@ export function histogramQuantile(q: number, histogram: HistogramRow, notes: Ser
   const inside = forwards ? rank - (count - inBucket) : count - rank;
   if (mayHoldNaN && countFrom(at + 1, count) < histogram.count)
     notes.infoFor('input to histogram_quantile has NaN observations, result is skewed higher');
-  if (!mayHoldNaN || at === length - 1) return interpolate(bucket, inside / inBucket, isCustom);
-  // As in Prometheus, the bucket that is read at last is the one that is interpolated in.
-  return interpolate(boundsAt(length - 1), inside / buckets.count(length - 1), isCustom);
+  return interpolate(bucket, inside / inBucket, isCustom);
 }
 
 /** Adds the counts of the buckets from `first` on to `count`. */
@@ -105,11 +103,12 @@ function rankOf(bound: number): number | undefined {
     const lower = buckets.lower(at);
     const upper = buckets.upper(at);
     if (lower < bound && upper < bound) continue;
-    const reachesZero = lower <= 0 && upper >= 0;
-    const bucket = reachesZero ? endingAtZero({ lower, upper }) : { lower, upper };
+    const isCustom = buckets.row.layout.usesCustomBuckets;
+    const reachesZero = !isCustom && lower <= 0 && upper >= 0;
+    const bucket = reachesZero ? endingAtZero({ lower, upper }) : withNaturalEnd({ lower, upper }, isCustom);
     if (bucket.lower >= bound) return rank;
     if (bucket.upper > bound) {
-      const isLinear = buckets.row.layout.usesCustomBuckets || reachesZero;
+      const isLinear = isCustom || reachesZero;
       if (isLinear && bucket.lower === Number.NEGATIVE_INFINITY) return buckets.count(at);
       return rank + buckets.count(at) * fractionBelow(bucket, bound, isLinear);
     }

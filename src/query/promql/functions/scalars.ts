@@ -2,12 +2,11 @@
  * Between scalars and vectors: scalar, vector, time, timestamp, pi, min_of, max_of, and the query's own times.
  */
 import { Labels } from '../../../lib/model/index.ts';
-import { unwrapParens } from '../../../lib/promql/index.ts';
+import { maxOf, minOf, unwrapParens } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { evaluateSelector } from '../eval/selector.ts';
 import { floatsOnly } from '../eval/values.ts';
 import { argument, type FunctionFamily, type FunctionSpec, named, scalarColumns } from './function.ts';
-import { goMax, goMin } from './go_extrema.ts';
 
 /** The float of the only series that has one at each step, NaN unless there is exactly one. */
 const scalar: FunctionSpec = {
@@ -121,6 +120,6 @@ export const scalarFunctions: FunctionFamily<
   end: constant(({ context }) => context.times.endMs / 1000),
   range: constant(({ context }) => context.times.rangeMs / 1000),
   step: constant(({ context }) => context.times.stepMs / 1000),
-  min_of: ofTwo(goMin),
-  max_of: ofTwo(goMax),
+  min_of: ofTwo(minOf),
+  max_of: ofTwo(maxOf),
 };

@@ -14,9 +14,9 @@ export function startsAnew(starts: Float64Array | undefined, times: Float64Array
 }
 
 /** As startsAnew, for two samples by themselves. */
-function startsAfter(startBefore: number, before: number, start: number, at: number): boolean {
+export function startsAfter(startBefore: number, before: number, start: number, at: number): boolean {
   // A start at or after the sample's own time is none.
-  if (start === 0 || start >= at || start < before) return false;
+  if (start === 0 || start === startBefore || start >= at || start < before) return false;
   if (start > before) return true;
   return startBefore !== 0 && startBefore < before;
 }

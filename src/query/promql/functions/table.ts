@@ -9,6 +9,7 @@ import { elementwiseFunctions } from './elementwise.ts';
 import type { FunctionSpec } from './function.ts';
 import { histogramFunctions } from './histograms.ts';
 import { infoFunctions } from './info.ts';
+import { integralFunctions } from './integral.ts';
 import { labelFunctions } from './labels.ts';
 import { overTimeFunctions } from './over_time.ts';
 import { rateFunctions } from './rates.ts';
@@ -22,6 +23,7 @@ export const functionTable: Readonly<Record<FunctionName, FunctionSpec>> = {
   ...elementwiseFunctions,
   ...histogramFunctions,
   ...infoFunctions,
+  ...integralFunctions,
   ...labelFunctions,
   ...overTimeFunctions,
   ...rateFunctions,

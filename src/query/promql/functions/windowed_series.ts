@@ -132,7 +132,7 @@ class SeriesRunner {
     const windows = this.#windows.of(timestamps);
     const coverage = windows.withAtLeast(samplesMin);
     context.holdBriefly(windows.windowMax);
-    this.#evaluator.counts.addWindows(windows, this.#isRaw);
+    if (this.#isRaw) this.#evaluator.counts.addWindows(windows);
     if (coverage.count === 0) return undefined;
     const cells = this.#run.cells.nextCovering(coverage);
     const stoppedAt = fill(values, windows, cells.values, windows.firstStep, scanned);

@@ -82,6 +82,21 @@ const knownReasons: readonly (readonly [reason: string, query: RegExp, differenc
     /: point \d+: ours|^ours (?:has|lacks) .*\["(?:le|job|value)"/,
   ],
   [
+    'a quantile beside an infinite value is no longer NaN since 3.16',
+    /quantile(?:_over_time| |\().*(?:uneven|__name__|job=|Inf|\/ 0)/,
+    /: point \d+: ours \[[\d.]+,"[^"]*"\], real \[[\d.]+,"NaN"\]/,
+  ],
+  [
+    'such a quantile moves the ranks of a quantile over it',
+    /quantile_over_time\(.*quantile_over_time\(.*(?:uneven|__name__|job=)/,
+    /: point \d+: ours/,
+  ],
+  [
+    'parts of the date of NaN and infinities are NaN since 3.17, and fractions before 1970 are rounded down',
+    /(?:hour|minute|month|year|day_of_\w+)\(.*(?:uneven|__name__|job=|Inf|NaN)/,
+    /: point \d+: ours \[[\d.]+,"NaN"\]|: point \d+: ours \[[\d.]+,"(?:1969|365|59|31|23|12|3)"\]/,
+  ],
+  [
     'the real one fails on a sum of histograms with custom buckets',
     /custom|job=/,
     /real error execution unexpected error: runtime error/,

@@ -12,7 +12,7 @@ import { emptyReceiver } from './receiver.ts';
 
 /**
  * Without queries that read only histogram totals, because we skip their buckets. Prometheus 3.5 also undercounts
- * histogram ranges, which later releases fix.
+ * histogram ranges, and counts the results of a subquery instead of its input, which later releases fix.
  */
 const queries = [
   ...['1', 'time()', 'queue', 'queue + 1', '-queue', 'abs(queue)', 'sort(queue)', 'queue offset 5m'],
@@ -35,7 +35,7 @@ const ranges = [
   ...['quantile_over_time(0.5, queue[5m])', 'sum_over_time(queue[10m:1m])', 'predict_linear(queue[5m], 600)'],
   ...['rate(native[5m])', 'rate(mixed[5m])', 'sum_over_time(native[5m])', 'absent_over_time(queue[5m])'],
   ...['1 + 1', 'sum(ops_total @ end())', 'rate(queue[5m] @ end())'],
-  ...['max_over_time(rate(ops_total[5m])[10m:30s])', 'sum_over_time((queue * 2)[10m:1m])'],
+  'sum_over_time((queue * 2)[10m:1m])',
 ];
 
 interface Samples {

@@ -87,10 +87,11 @@ async function aggregate(
   expr: AggregateExpr,
   evaluator: Evaluator,
   state: AggregateState,
-  grouping: Grouping,
+  by: Grouping,
   nextPart: NextPart,
   isWanted: () => boolean = () => true,
 ): Promise<AggregateState> {
+  const grouping = { ...by, keepsTypeLabels: evaluator.context.options.fragment?.keepsTypeLabels };
   if (state.keepsColumns) {
     const { context } = evaluator;
     const kept: StepSeries[] = [];

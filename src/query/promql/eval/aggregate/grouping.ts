@@ -14,6 +14,8 @@ import { isInterned, labelOf, sourceLabels } from '../passing.ts';
 export interface Grouping {
   readonly grouping: readonly string[];
   readonly without: boolean;
+  /** `without` keeps `__type__` and `__unit__`, so that the groups merge with those of release 0.10.0. */
+  readonly keepsTypeLabels?: boolean | undefined;
 }
 
 /** Values that tell groups apart, label by label; the last is that of a group. */
@@ -24,11 +26,14 @@ const branchedNamesMax = 3;
 
 /** Finds the group of a series. `make` returns the group with the given labels, and may be called for each series. */
 export function groupFinder<G extends object>(
-  { grouping, without }: Grouping,
+  { grouping, without, keepsTypeLabels }: Grouping,
   make: (labels: Labels) => G,
 ): (series: StepSeries) => G {
   if (without) {
-    const reduce = withoutLabels([...grouping, metricNameLabel]);
+    const reduce = withoutLabels([
+      ...grouping,
+      ...(keepsTypeLabels === true ? [metricNameLabel] : metadataLabels),
+    ]);
     return ({ labels }) => make(reduce(labels));
   }
   if (grouping.length === 0) {
@@ -85,6 +90,6 @@ export function valueGrouping(
   { grouping, without }: Grouping,
 ): { by: Grouping; label: string } {
   if (!without) return { by: { grouping: grouping.filter((name) => name !== label), without }, label };
-  const isDropped = grouping.includes(label) || label === metricNameLabel;
+  const isDropped = grouping.includes(label) || metadataLabels.has(label);
   return { by: { grouping: [...grouping, label], without }, label: isDropped ? '' : label };
 }

@@ -122,8 +122,10 @@ export function quantileOf(q: number, values: Float64Array): number {
   const weight = rank - Math.floor(rank);
   const nans = moveNaNs(values);
   const low = ranked(values, nans, lower);
-  const high = upper === lower ? low : upper < nans ? Number.NaN : leastFrom(values, Math.max(upper, nans));
-  return low * (1 - weight) + high * weight;
+  // Interpolation would turn an infinite neighbour into NaN, and round equal values.
+  if (weight === 0) return low;
+  const high = upper < nans ? Number.NaN : leastFrom(values, Math.max(upper, nans));
+  return low === high ? low : low * (1 - weight) + high * weight;
 }
 
 /** Moves NaNs to the front and returns their count. -0 becomes 0, so that the order of zeros does not matter. */

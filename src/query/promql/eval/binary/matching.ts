@@ -7,7 +7,7 @@ import {
   type LabelFunction,
   LabelsMap,
   labelSetBytes,
-  metricNameLabel,
+  metadataLabels,
   withoutLabels,
 } from '../../../../lib/model/index.ts';
 import type { Charge, VectorMatching } from '../../../../lib/promql/index.ts';
@@ -25,7 +25,7 @@ const matchGroupBytes = 100;
 
 /** Reduces labels to what series are matched by. */
 export function matchLabels({ on, labels }: VectorMatching): LabelFunction {
-  return on ? keepingLabels(labels) : withoutLabels([...labels, metricNameLabel]);
+  return on ? keepingLabels(labels) : withoutLabels([...labels, ...metadataLabels]);
 }
 
 /** Series by their match labels, groups in the order of their first series. */

@@ -17,6 +17,17 @@ function power(left: number, right: number): number {
   return left ** right;
 }
 
+const wordRange = 2 ** 32;
+
+/** Extends an operation on 32 bits to the 53 that a float holds exactly. Any other operand gives NaN. */
+function bitwise(apply: FloatOperation): FloatOperation {
+  return (left, right) => {
+    if (!Number.isSafeInteger(left) || !Number.isSafeInteger(right) || left < 0 || right < 0)
+      return Number.NaN;
+    return apply(left / wordRange, right / wordRange) * wordRange + (apply(left, right) >>> 0);
+  };
+}
+
 const arithmetic: Readonly<Partial<Record<BinaryOperator, FloatOperation>>> = {
   '+': (left, right) => left + right,
   '-': (left, right) => left - right,
@@ -25,6 +36,9 @@ const arithmetic: Readonly<Partial<Record<BinaryOperator, FloatOperation>>> = {
   '%': (left, right) => left % right,
   '^': power,
   atan2: Math.atan2,
+  bitand: bitwise((left, right) => left & right),
+  bitor: bitwise((left, right) => left | right),
+  bitxor: bitwise((left, right) => left ^ right),
 };
 
 const comparisons: Readonly<Record<ComparisonOperator, FloatComparison>> = {

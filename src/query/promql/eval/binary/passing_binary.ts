@@ -8,13 +8,11 @@
 import { assert, endsStep, inSlices, type Steps } from '../../../../lib/base/index.ts';
 import {
   HistogramRow,
-  type LabelFunction,
   type Labels,
   LabelsIndex,
   labelSetBytes,
   metadataLabels,
   type SeriesColumns,
-  withoutLabels,
 } from '../../../../lib/model/index.ts';
 import {
   type BinaryExpr,
@@ -96,7 +94,7 @@ export async function passBinary(expr: BinaryExpr, evaluator: Evaluator, take: T
       known.type === 'scalar'
         ? withScalar(expr, known.values)
         : await inSlices(
-            withSeries(expr, found, known, source, evaluator.context.columnMemory.charge),
+            withSeries(expr, found, known, evaluator.context.columnMemory.charge, source),
             evaluator.context,
           );
     if (pair !== undefined) {
@@ -182,12 +180,11 @@ function* withSet(
   { op, matching = defaultMatching }: BinaryExpr,
   found: readonly SeriesColumns[],
   known: Value,
-  { isNameless }: Source,
   charge: Charge,
 ): Steps<Pairing | undefined> {
   if (known.type !== 'vector' || found.length === 0) return undefined;
-  const presence = yield* presenceByMatch(known.series, matchLabels(matching), charge);
-  const reduce = sourceMatchLabels(matching, isNameless);
+  const reduce = matchLabels(matching);
+  const presence = yield* presenceByMatch(known.series, reduce, charge);
   let present: Uint8Array | undefined;
   return (series) => {
     present ??= new Uint8Array(series.present.length);
@@ -199,25 +196,18 @@ function* withSet(
   };
 }
 
-/** The selector's series still have metadata labels, which the expression's may have lost. */
-function sourceMatchLabels(matching: VectorMatching, isNameless: boolean): LabelFunction {
-  return isNameless && !matching.on
-    ? withoutLabels([...matching.labels, ...metadataLabels])
-    : matchLabels(matching);
-}
-
 /** Returns undefined if the known side has histograms, a match is ambiguous, or results may have equal labels. */
 function* withVector(
   expr: BinaryExpr,
   found: readonly SeriesColumns[],
   known: Value,
-  { isNameless }: Source,
   charge: Charge,
+  { isNameless }: Source,
 ): Steps<Pairing | undefined> {
   if (known.type !== 'vector' || known.series.some(({ histograms }) => histograms !== undefined))
     return undefined;
   const matching = expr.matching ?? defaultMatching;
-  const partners = yield* partnersOf(matching, found, known.series, isNameless, charge);
+  const partners = yield* partnersOf(matching, found, known.series, charge);
   if (partners === undefined) return undefined;
   const operation = columnOperation(expr);
   const isSwapped = matching.cardinality === 'one-to-many';
@@ -247,7 +237,6 @@ function* partnersOf(
   matching: VectorMatching,
   found: readonly SeriesColumns[],
   ones: readonly StepSeries[],
-  isNameless: boolean,
   charge: Charge,
 ): Steps<(StepSeries | undefined)[] | undefined> {
   if (found.length === 0) return [];
@@ -259,7 +248,6 @@ function* partnersOf(
     charge(labelSetBytes(match));
     if (endsStep(i)) yield;
   }
-  const reduceFound = sourceMatchLabels(matching, isNameless);
   const partners: (StepSeries | undefined)[] = [];
   const isOneToOne = matching.cardinality === 'one-to-one';
   /** For each index of `ones`, the labels of the first series that matched it. */
@@ -267,7 +255,7 @@ function* partnersOf(
   for (let i = 0; i < found.length; i++) {
     if (endsStep(i)) yield;
     const { labels } = found[i] as SeriesColumns;
-    const at = matches.indexOf(reduceFound(labels));
+    const at = matches.indexOf(reduce(labels));
     partners.push(at < 0 ? undefined : ones[at]);
     if (at < 0) continue;
     const first = firsts[at];

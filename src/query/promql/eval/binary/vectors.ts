@@ -290,15 +290,16 @@ class Pairer {
     matched: Uint8Array | undefined,
   ): Steps<void> {
     const { fillLeft, fillRight } = this.#matching;
+    const [fillMany, fillOne] = this.#swapped ? [fillRight, fillLeft] : [fillLeft, fillRight];
     const [firstMany] = many;
     const [firstOne] = ones;
-    if (fillRight !== undefined && firstMany !== undefined) {
+    if (fillOne !== undefined && firstMany !== undefined) {
       const taken = anyPresent(ones, firstMany.present.length);
-      yield* this.group(many, [filler(firstMany, taken, fillRight, reduce)]);
+      yield* this.group(many, [filler(firstMany, taken, fillOne, reduce)]);
     }
-    if (fillLeft !== undefined && firstOne !== undefined) {
+    if (fillMany !== undefined && firstOne !== undefined) {
       const taken = matched ?? anyPresent(many, firstOne.present.length);
-      yield* this.group([filler(firstOne, taken, fillLeft, reduce)], ones);
+      yield* this.group([filler(firstOne, taken, fillMany, reduce)], ones);
     }
   }
 
