@@ -2,7 +2,7 @@
 
 import { type Clock, errorText, type Logger } from '../../lib/base/index.ts';
 import type { GroupNode } from '../control/group_node.ts';
-import { forgetCommand } from '../control/lost_shards.ts';
+import { forgetCommand, lossOfForgetting } from '../control/lost_shards.ts';
 import { refusalOf, type SettableStatus } from '../control/members.ts';
 import { ProposalError, proposalErrorCodes } from '../errors.ts';
 import { isLiving } from '../gossip/types.ts';
@@ -44,9 +44,10 @@ export class Administration {
 
   /**
    * Drains, reactivates or forgets a member. Resolves when that is committed, before any shard has moved. Rejects
-   * with ProposalError; with the code `refused` its message is for the operator.
+   * with ProposalError; with the code `refused` its message is for the operator. A member that has the only copy of
+   * any sample is forgotten only with `acceptsLoss`.
    */
-  async setMember(nodeId: string, status: SettableStatus): Promise<void> {
+  async setMember(nodeId: string, status: SettableStatus, acceptsLoss = false): Promise<void> {
     const { members, raft } = this.#cluster;
     const { membership, node, clock } = this.#deps;
     const [seen, nowMs] = [members.get(nodeId), clock.nowMs()];
@@ -60,6 +61,7 @@ export class Administration {
           proposalErrorCodes.refused,
           `the shards of ${nodeId} are changing: try again`,
         );
+      if (status === 'forgotten' && !acceptsLoss) this.#refuseLoss(nodeId);
       const change = { kind: 'setMember', nodeId, status } as const;
       await raft.propose(status === 'forgotten' ? forgetCommand(node.state, nodeId, seen, nowMs) : change);
       const reason = refusalOf(node.state, nodeId, status);
@@ -70,6 +72,20 @@ export class Administration {
       members.committed().some((one) => one.id === nodeId && one.status !== status)
     );
     if (status === 'forgotten') membership.forget(nodeId);
+  }
+
+  #refuseLoss(nodeId: string): void {
+    const { members } = this.#cluster;
+    const { state } = this.#deps.node;
+    // Another refusal goes first, and a repeated request loses nothing more.
+    if (refusalOf(state, nodeId, 'forgotten') !== undefined || members.statusOf(nodeId) === 'forgotten')
+      return;
+    const loss = lossOfForgetting(state, nodeId, members.get(nodeId));
+    if (loss === undefined) return;
+    throw new ProposalError(
+      proposalErrorCodes.refused,
+      `${loss}. To keep them, start it with its data directory and drain it. To give them up, repeat this with --yes (confirm=true in the API)`,
+    );
   }
 
   votersChanged(voters: readonly string[]): void {

@@ -58,6 +58,20 @@ export function lossCommand(
   };
 }
 
+/** What forgetting the node would give up, for the operator; undefined if nothing. `seen` is its state in gossip. */
+export function lossOfForgetting(
+  { table }: Pick<ControlState, 'table'>,
+  nodeId: string,
+  seen: Member | undefined,
+): string | undefined {
+  const shards = shardsRelyingOn(table, nodeId);
+  if (shards.length > 0)
+    return `${nodeId} has the only copy of samples in ${shards.length} of ${table?.shards.length} shards (${shards.join(', ')})`;
+  return seen?.meta.hasUnlistedData === true
+    ? `${nodeId} may have the only copy of samples that it stored without a quorum`
+    : undefined;
+}
+
 /** `seen` is the node's state in gossip. */
 export function forgetCommand(
   state: ControlState,

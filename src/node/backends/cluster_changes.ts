@@ -17,11 +17,12 @@ export async function changeCluster(
   cluster: ChangingCluster,
   action: ClusterAction,
   nodeId: string,
+  acceptsLoss = false,
 ): Promise<void> {
   await committed(
     action === 'transfer'
       ? cluster.admin.transferLeadership(nodeId)
-      : cluster.admin.setMember(nodeId, statuses[action]),
+      : cluster.admin.setMember(nodeId, statuses[action], acceptsLoss),
   );
 }
 

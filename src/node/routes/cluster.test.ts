@@ -45,10 +45,10 @@ test('cluster changes are passed on, and refusals and missing IDs are reported',
     return `${statusCode} ${body}`;
   };
   assert.equal(await post('drain?id=a'), '204 ');
-  assert.equal(await post('forget?id=b'), '204 ');
+  assert.equal(await post('forget?id=b&confirm=true'), '204 ');
   assert.deepEqual(calls, [
-    ['a', 'draining'],
-    ['b', 'forgotten'],
+    ['a', 'draining', false],
+    ['b', 'forgotten', true],
   ]);
   const error = (text: string): string => `400 {"status":"error","errorType":"bad_data","error":"${text}"}`;
   assert.equal(await post('undrain?id=x'), error('the cluster has no member x'));

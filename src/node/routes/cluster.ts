@@ -127,7 +127,7 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
       handler: async (request, reply) => {
         const params = Params.of(request);
         params.checkForm();
-        await changeCluster(started(node).cluster, action, nodeIdOf(params));
+        await changeCluster(started(node).cluster, action, nodeIdOf(params), params.flag('confirm'));
         return reply.code(204).send();
       },
     });

@@ -161,6 +161,8 @@ export interface LoadedWebConfig extends Omit<WebConfig, 'tls'> {
   readonly tls: WebTls | undefined;
   /** Files that were read. */
   readonly files: readonly string[];
+  /** The file has no text at all. */
+  readonly isEmpty?: true;
 }
 
 /** Reads the file and those it names. Throws ConfigError with what is wrong. */
@@ -176,7 +178,9 @@ export function loadWebConfig(file: string): LoadedWebConfig {
       return refuse(`failed to read ${what} (${path})`, error);
     }
   };
-  const { tls: section, ...rest } = parseWebConfig(read(file, 'the web configuration'), file);
+  const written = read(file, 'the web configuration');
+  const { tls: section, ...rest } = parseWebConfig(written, file);
+  if (written.trim() === '') return { ...rest, tls: undefined, files: [file], isEmpty: true };
   const { cert, certFile, key, keyFile, clientCa, clientCaFile, clientAuthType } = section;
   const named = [certFile, keyFile, clientCaFile].filter((path) => path !== '');
   const isTls = [cert, key, clientCa, clientAuthType].concat(named).some((text) => text !== '');

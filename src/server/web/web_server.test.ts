@@ -98,6 +98,8 @@ test('users and headers are those of the file as it is at the request', async (c
   write('basic_auth_users: [');
   assert.equal((await ask(port, asUser('ann', 'a'))).status, 500);
   write('');
+  assert.deepEqual([(await ask(port)).status, (await ask(port, asUser('ann', 'a'))).status], [401, 200]);
+  write('# No users.');
   assert.equal((await ask(port)).status, 200);
 });
 

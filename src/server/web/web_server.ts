@@ -60,8 +60,15 @@ export class WebSettings {
     if (stamp !== this.#stamp) {
       this.#stamp = stamp;
       try {
-        this.#loaded = loadWebConfig(this.#file);
-        this.#stamp = stampOf(this.#loaded.files);
+        const loaded = loadWebConfig(this.#file);
+        // A file is empty while it is being written, and must not let everybody in meanwhile.
+        if (loaded.isEmpty && !this.#loaded.isEmpty)
+          this.#log.warn(
+            { file: this.#file },
+            'The web configuration has become empty; keeping the previous one',
+          );
+        else this.#loaded = loaded;
+        if (!loaded.isEmpty) this.#stamp = stampOf(loaded.files);
         this.#failure = undefined;
       } catch (error) {
         this.#failure = error;

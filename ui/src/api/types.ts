@@ -168,6 +168,7 @@ export interface Silence {
 }
 
 export interface Member {
+  hasUnlistedData?: true;
   id: string;
   state: 'alive' | 'suspect' | 'dead' | 'left';
   status: 'active' | 'draining' | 'drained' | 'forgotten';

@@ -289,6 +289,14 @@ test('a node is drained, and waited for', async (context) => {
   assert.deepEqual([calledOff.code, calledOff.error], [1, 'torchring: b is active, not draining\n']);
   const refused = await run(context, [503], 'forget b');
   assert.deepEqual([refused.code, refused.out], [1, '']);
+  const forgotten = await run(context, [204], 'forget b');
+  assert.deepEqual(
+    [forgotten.requests, forgotten.out],
+    [['POST /api/v1/cluster/forget?id=b'], 'b is forgotten\n'],
+  );
+  const givenUp = await run(context, [204], 'forget b --yes');
+  assert.deepEqual(givenUp.requests, ['POST /api/v1/cluster/forget?id=b&confirm=true']);
+  assert.match(givenUp.out, /cluster gaps/);
 });
 
 test('a node that is starting, is not Torchring or is down gives exit code 1 and the reason', async (context) => {

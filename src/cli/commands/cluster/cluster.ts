@@ -17,6 +17,8 @@ export type ClusterArguments =
       readonly nodeId: string;
       /** For a drain: waits until all shards are handed off. */
       readonly wait: boolean;
+      /** Forgets a node also if it has the only copy of some samples. */
+      readonly yes: boolean;
     };
 
 export interface ClusterOutput {
@@ -37,9 +39,10 @@ export async function runCluster(
 ): Promise<number> {
   if ('json' in asked) return show(asked.action, asked.json, await queryCluster(client), output);
   const forecast = asked.action === 'drain' ? await drainForecast(client, asked.nodeId) : undefined;
-  await change(client, asked.action, asked.nodeId);
+  await change(client, asked.action, asked.nodeId, asked.yes);
   if (forecast !== undefined) output.error(`${forecast}\n`);
   output.out(`${outcomes[asked.action](asked.nodeId)}\n`);
+  if (asked.yes) output.out('"torchring cluster gaps" lists any samples that only it had\n');
   if (asked.wait) await waitUntilDrained(client, asked.nodeId, output);
   return 0;
 }
@@ -67,8 +70,7 @@ const outcomes: Readonly<Record<ClusterAction, (nodeId: string) => string>> = {
   drain: (nodeId) => `Draining ${nodeId}; "torchring cluster status" shows the progress`,
   undrain: (nodeId) => `${nodeId} takes shards again`,
   transfer: (nodeId) => `${nodeId} leads`,
-  forget: (nodeId) =>
-    `${nodeId} is forgotten: queries no longer wait for its data. "torchring cluster gaps" lists what only it had`,
+  forget: (nodeId) => `${nodeId} is forgotten`,
 };
 
 function show(
@@ -135,8 +137,8 @@ async function queryCluster(client: ApiClient): Promise<ClusterOverview> {
   throw refusal(response);
 }
 
-async function change(client: ApiClient, action: ClusterAction, nodeId: string): Promise<void> {
-  const path = `cluster/${action}?${new URLSearchParams({ id: nodeId })}`;
+async function change(client: ApiClient, action: ClusterAction, nodeId: string, yes: boolean): Promise<void> {
+  const path = `cluster/${action}?${new URLSearchParams({ id: nodeId, ...(yes && { confirm: 'true' }) })}`;
   const response = await client.ask('POST', path, deadlineMs);
   if (response.status < 200 || response.status > 299) throw refusal(response);
 }

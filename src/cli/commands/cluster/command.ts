@@ -26,7 +26,7 @@ const clusterChanges = {
   drain: 'Move all shards off a node so that it can be removed',
   undrain: 'Let a drained node take shards again',
   transfer: 'Transfer the Raft leadership to another voter',
-  forget: 'Permanently remove a node that is down, and stop waiting for its data',
+  forget: 'Permanently remove a node that is drained or down',
 } as const;
 
 export function registerView(parent: Command, action: keyof typeof clusterViews, cli: Cli): void {
@@ -67,8 +67,9 @@ export function register(program: Command, cli: Cli): void {
     const action = name as keyof typeof clusterChanges;
     const command = addNodeCommand(cluster, action, description).argument('<id>', "the node's id");
     if (action === 'drain') command.option('--wait', 'Wait until the node is drained.');
-    command.action(async (nodeId: string, values: QueriedNodeValues & { wait?: boolean }) => {
-      const asked = { action, nodeId, wait: values.wait === true };
+    if (action === 'forget') command.option('--yes', 'Also give up samples that no other node has.');
+    command.action(async (nodeId: string, values: QueriedNodeValues & { wait?: boolean; yes?: boolean }) => {
+      const asked = { action, nodeId, wait: values.wait === true, yes: values.yes === true };
       await withNode(values, cli, async (client) => cli.setExitCode(await runCluster(client, asked, cli)));
     });
   }

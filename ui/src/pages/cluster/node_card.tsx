@@ -75,7 +75,7 @@ export function NodeCard({
         </span>
         <div>
           {/* Without a quorum the cluster cannot change. */}
-          {!cluster.frozen && <NodeAction member={member} />}
+          {!cluster.frozen && <NodeAction member={member} shards={cluster.shards} />}
         </div>
       </Group>
     </section>
@@ -86,7 +86,7 @@ export function NodeCard({
  * The keys close an open dialog when the node's state changes. Otherwise it would turn into the dialog of
  * another action.
  */
-function NodeAction({ member }: { member: Member }) {
+function NodeAction({ member, shards }: { member: Member; shards: Cluster['shards'] }) {
   const { id } = member;
   const props = (label: string) => ({
     label,
@@ -95,10 +95,24 @@ function NodeAction({ member }: { member: Member }) {
     action: () => post(`cluster/${label.toLowerCase()}`, { id }),
   });
   if (!isUp(member)) {
+    const sole = shards.filter(({ inSync, holders }) => inSync.join() === id || holders.includes(id)).length;
+    if (sole === 0 && !member.hasUnlistedData)
+      return (
+        <ConfirmButton key="forget" {...props('Forget')}>
+          The cluster stops waiting for {id}, and other nodes have all its samples. Do this only if the node
+          will not come back.
+        </ConfirmButton>
+      );
     return (
-      <ConfirmButton key="forget" {...props('Forget')}>
-        The cluster stops waiting for {id} and restores its replicas on other nodes. Samples that only {id}{' '}
-        stores are lost. Do this only if the node will not come back.
+      <ConfirmButton
+        key="give-up"
+        {...props('Forget')}
+        command={`forget ${id} --yes`}
+        action={() => post('cluster/forget', { id, confirm: 'true' })}
+      >
+        {id} has the only copy of samples{' '}
+        {sole > 0 ? `in ${sole} of ${shards.length} shards` : 'that it stored without a quorum'}, which will
+        be lost. To keep them, start it with its data directory and drain it.
       </ConfirmButton>
     );
   }

@@ -159,7 +159,12 @@ for (const isEmpty of [false, true]) {
       if (isEmpty) gone.loseDisk();
       else gone.kill();
       await scene.cluster.pause(30_000);
-      await first.cluster.admin.setMember(gone.id, 'forgotten');
+      await assert.rejects(
+        first.cluster.admin.setMember(gone.id, 'forgotten'),
+        /node-2 has the only copy of samples in \d of \d shards \(\d.*--yes/,
+      );
+      assert.deepEqual([scene.gaps, first.cluster.members.statusOf(gone.id)], [[], 'active']);
+      await first.cluster.admin.setMember(gone.id, 'forgotten', true);
       await scene.cluster.pause(10_000);
       assert.match(
         await scene.warnings('stock[1h]'),
