@@ -78,7 +78,6 @@ services:
     image: ${TORCHRING_IMAGE:-torchring}-proxy
     ports: ["${TORCHRING_BIND_ADDRESS:-127.0.0.1}:${TORCHRING_PORT:-9090}:9090"]
     volumes: ["./deploy/compose:/etc/haproxy:ro"]
-    # During an upgrade from 0.1.0, a node has port 9090 until it is replaced.
     depends_on: [node]
     healthcheck: *ready
 
