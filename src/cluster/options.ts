@@ -15,6 +15,8 @@ export interface ClusterOptions {
   readonly clusterName: string;
   /** The shared secret; empty when there is none. */
   readonly secret: string;
+  /** See `ClusterIdentity`. */
+  readonly previousSecret?: string | undefined;
   /** host:port; port 0 takes a free one. */
   readonly listenAddress: string;
   /** Nothing authenticates peers, so the node may listen only on loopback. */

@@ -1,6 +1,8 @@
 /** Opens a node's sockets and disk. Peers and scrapes of its metrics arrive meanwhile, before its parts exist. */
+
 import { Problems } from '../lib/base/index.ts';
 import type { Calls } from '../lib/rpc/index.ts';
+import { OlderMembersWatch } from './compat/older_members.ts';
 import { proposalDeadlineMs } from './consensus/consensus.ts';
 import { PeerOutbox } from './consensus/outbox.ts';
 import { RaftGroup, type RaftGroupHooks } from './consensus/raft_group.ts';
@@ -59,6 +61,7 @@ export class Startup {
   readonly #metrics: ClusterMetrics;
   readonly #announcer: StartAnnouncer;
   readonly #admission: PeerAdmission;
+  #advertised = '';
   #wiring: Wiring | undefined;
 
   constructor(options: ClusterOptions, deps: ClusterDeps) {
@@ -88,11 +91,16 @@ export class Startup {
       upper: () => this.#parts?.peers.handlers ?? {},
       announcer: this.#announcer,
     });
-    const transport = await openTransport(this.#options, handlers, this.#deps, this.#admission);
+    const olderMembers = new OlderMembersWatch(this.#options.holdsVersion === true);
+    const transport = await openTransport(this.#options, handlers, this.#deps, this.#admission, {
+      advertised: () => this.#advertised,
+      olderMembers,
+    });
     let { storage } = this.#deps;
     try {
       storage ??= await openClusterStorage(this.#options.dataPath, this.#deps);
       const stored = await this.#load(storage, transport.pool);
+      olderMembers.load(stored.group.node);
       const meta = await this.#listenUntilReady(transport, stored);
       return assemble({
         ...transport,
@@ -167,6 +175,7 @@ export class Startup {
   ): Promise<MemberMeta> {
     const { clock, log, ready } = this.#deps;
     const advertiseAddress = await startListener(server, this.#options, group.node, log);
+    this.#advertised = advertiseAddress;
     const meta = (): MemberMeta =>
       ownMeta(this.#options, group, {
         advertiseAddress,

@@ -42,7 +42,7 @@ import { ConfigSource } from './config/config_source.ts';
 import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 import type { OperatorResources } from './config/operator_resources.ts';
-import { privateSummary } from './config/private_config.ts';
+import { digestKey, privateSummary } from './config/private_config.ts';
 import { withoutReplicaLabel } from './config/replica_label.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
@@ -255,7 +255,7 @@ export class TorchringNode {
     calls.handle(usageCall, () => usage.report(settings.nodeId, capacity.diskSecondsUntilFull));
     calls.handle(metricUseCall, () => this.#useCounts.report());
     const own = { config: () => applier.config ?? config, reload: () => this.reload() };
-    const secrets = { files: diskFiles, key: `${flags.clusterName}\n${options.secret}` };
+    const secrets = { files: diskFiles, key: digestKey(options) };
     const summarize = (): ReturnType<typeof privateSummary> =>
       privateSummary({ ...secrets, config: own.config(), fileTargets: discovery.foundBy('file') });
     this.#agreement = new ConfigAgreement({

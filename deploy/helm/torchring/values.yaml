@@ -85,6 +85,8 @@ headlamp:
 
 # A Secret with the key `secret`, instead of a generated one. Required with `helm template` and Argo CD.
 existingClusterSecret: ""
+# The Secret that the pods used before, while they restart with a new one. See docs/setup/kubernetes.md.
+previousClusterSecret: ""
 
 # prometheus.yml. Its scrape_configs and rule_files are added to those of the chart.
 config:

@@ -31,7 +31,8 @@ async function open(
     get: (_, name) => (name === 'channel' ? channel : admitted),
   });
   const options = { nodeId, clusterName: 'c', secret } as ClusterOptions;
-  const transport = await openGrpcTransport(options, handlers, deps, admission);
+  const advertised = (port: number): string => `127.0.0.1:${port}`;
+  const transport = await openGrpcTransport(options, handlers, deps, admission, { advertised });
   context.after(() => {
     transport.pool.close();
     transport.server.stop();

@@ -14,6 +14,7 @@ export function identityOf({
   nodeId,
   clusterName,
   secret,
-}: Pick<ClusterIdentity, 'nodeId' | 'clusterName' | 'secret'>): ClusterIdentity {
-  return { nodeId, clusterName, secret, protocolMin, protocolMax };
+  previousSecret,
+}: Pick<ClusterIdentity, 'nodeId' | 'clusterName' | 'secret' | 'previousSecret'>): ClusterIdentity {
+  return { nodeId, clusterName, secret, previousSecret, protocolMin, protocolMax };
 }

@@ -106,6 +106,10 @@ export const problemKinds = {
     remedy:
       'Start the other nodes with their data directories. If most have lost them, run "torchring cluster recover".',
   },
+  previous_secret: {
+    title: 'Previous secret still accepted',
+    remedy: 'Once every node has the new secret, restart them one at a time without the previous one.',
+  },
   cluster_unauthenticated: {
     title: 'No cluster secret',
     remedy: 'Set --cluster.secret-file or the --cluster.tls-* flags on every node.',

@@ -1,12 +1,6 @@
-/**
- * Cluster authentication: every call between nodes names its cluster and proves knowledge of the shared secret. The
- * proof is HMAC-SHA-256 of the name under the secret, compared in constant time. It is a bearer token, so a network
- * that others can read also needs TLS.
- */
-import { createHmac, timingSafeEqual } from 'node:crypto';
+/** Every call between nodes names its cluster, its sender and its protocol. `challenge.ts` proves the secret. */
 
 const clusterHeader = 'torchring-cluster';
-const secretHeader = 'torchring-secret';
 const protocolHeader = 'torchring-protocol';
 export const clusterIdHeader = 'torchring-cluster-id';
 export const fromHeader = 'torchring-from';
@@ -15,18 +9,20 @@ export interface ClusterIdentity {
   readonly clusterName: string;
   /** The shared secret; empty when the cluster has none. */
   readonly secret: string;
+  /** Also in use while the secret changes. Empty if the cluster had none before. */
+  readonly previousSecret?: string | undefined;
   readonly nodeId: string;
   /** The versions of the protocol that this node speaks, both included. */
   readonly protocolMin: number;
   readonly protocolMax: number;
 }
 
-/** The token that proves knowledge of the secret for this cluster's name. */
-export function secretProof(identity: ClusterIdentity): string {
-  return createHmac('sha256', `torchring:${identity.secret}`)
-    .update(identity.clusterName)
-    .digest('base64url');
-}
+/** Two nodes admit each other if they have one of these in common. */
+export const secretsOf = ({
+  secret,
+  previousSecret,
+}: Pick<ClusterIdentity, 'secret' | 'previousSecret'>): string[] =>
+  previousSecret === undefined ? [secret] : [secret, previousSecret];
 
 /** The headers that identify this node in every call. */
 export function identityHeaders(
@@ -35,7 +31,6 @@ export function identityHeaders(
 ): Readonly<Record<string, string>> {
   return {
     [clusterHeader]: encodeURIComponent(identity.clusterName),
-    [secretHeader]: secretProof(identity),
     [protocolHeader]: `${identity.protocolMin}-${identity.protocolMax}`,
     [fromHeader]: identity.nodeId,
     [clusterIdHeader]: clusterId,
@@ -45,17 +40,14 @@ export function identityHeaders(
 /** Why a call is refused, worded for both sides' logs. Undefined if it is admitted. */
 export function refusalOf(
   identity: ClusterIdentity,
-  proof: string,
   headerOf: (name: string) => string,
+  proofRefusal: () => string | undefined,
 ): string | undefined {
   const name = headerOf(clusterHeader);
   const own = encodeURIComponent(identity.clusterName);
   if (name === '') return 'the caller names no cluster';
   if (name !== own) return `the caller belongs to cluster ${name}, the called node to cluster ${own}`;
-  const given = Buffer.from(headerOf(secretHeader));
-  const wanted = Buffer.from(proof);
-  if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return 'the cluster secret differs';
-  return protocolRefusal(identity, headerOf(protocolHeader));
+  return proofRefusal() ?? protocolRefusal(identity, headerOf(protocolHeader));
 }
 
 function protocolRefusal({ protocolMin, protocolMax }: ClusterIdentity, range: string): string | undefined {

@@ -18,6 +18,7 @@ export {
   type ShardBatch,
   ShardBatchesWriter,
 } from './channel/write_codec.ts';
+export type { OlderMembers } from './compat/fixed_proof.ts';
 export {
   ClusterFormatError,
   ClusterOptionError,
@@ -31,7 +32,7 @@ export { type CallOptions, type Calls, ClientPool } from './grpc/client.ts';
 export type { CallContext, NodeHandlers } from './grpc/grpc_service.ts';
 export { NodeServer } from './grpc/node_server.ts';
 export { loadCredentials } from './grpc/tls.ts';
-export { type ClusterIdentity, clusterIdMismatch } from './identity.ts';
+export { type ClusterIdentity, clusterIdMismatch, secretsOf } from './identity.ts';
 export type { ListenerDeps, ListenerOptions, WorkerListener } from './listener_types.ts';
 export { openListener } from './open_listener.ts';
 export { PeerClient } from './peer_client.ts';

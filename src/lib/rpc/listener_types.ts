@@ -1,6 +1,7 @@
 import type { Clock, Logger } from '../base/index.ts';
 import type { HostPort } from './address.ts';
 import type { Pipe } from './channel/pipe.ts';
+import type { OlderMembers } from './compat/fixed_proof.ts';
 import type { ClusterIdentity } from './identity.ts';
 import type { ClusterTlsFiles } from './tls_files.ts';
 
@@ -17,6 +18,9 @@ export interface ListenerDeps {
   readonly log: Logger;
   /** Empty while the node belongs to no cluster. */
   readonly clusterId: () => string;
+  /** The host that this node advertises; by default, the one that is bound. */
+  readonly advertisedHost?: () => string | undefined;
+  readonly olderMembers?: OlderMembers;
   /** A worker of that node has opened a stream. A throw refuses it. */
   readonly onCaller: (nodeId: string, pipe: Pipe) => void;
 }

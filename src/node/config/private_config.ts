@@ -6,7 +6,8 @@
 import { createHmac } from 'node:crypto';
 import { crc32 } from 'node:zlib';
 import type { GroupMessage } from '../../actors/index.ts';
-import { endsStep, inSlices, Pace, type Steps, systemClock } from '../../lib/base/index.ts';
+import type { ClusterOptions } from '../../cluster/index.ts';
+import { CodedError, endsStep, inSlices, Pace, type Steps, systemClock } from '../../lib/base/index.ts';
 import { digestOf } from '../../lib/config/index.ts';
 import type { FileReader } from './config.ts';
 import type { ConfigSummary } from './config_summary.ts';
@@ -55,8 +56,12 @@ export interface PrivateSources {
   /** By job. */
   readonly fileTargets: ReadonlyMap<string, readonly GroupMessage[]>;
   readonly files: Pick<FileReader, 'readText'>;
-  readonly key: string;
+  readonly key: string | undefined;
 }
+
+/** Undefined while the secret changes: nodes with different keys would seem to differ in everything. */
+export const digestKey = ({ clusterName, secret, previousSecret }: ClusterOptions): string | undefined =>
+  previousSecret === undefined ? `${clusterName}\n${secret}` : undefined;
 
 export async function privateSummary({
   config,
@@ -64,6 +69,7 @@ export async function privateSummary({
   files,
   key,
 }: PrivateSources): Promise<ConfigSummary> {
+  if (key === undefined) throw new CodedError('unavailable', 'the cluster secret is being changed');
   const { prometheus, alertmanager, secretDigests } = config;
   const texts = new Map<string, string | undefined>();
   const summary: ConfigSummary[number][] = [];

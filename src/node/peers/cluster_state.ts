@@ -1,6 +1,12 @@
 /** The cluster state that is sent to the shard workers. */
 
-import { type ClusterParts, type MemberMeta, type ShardTable, unreachableFrom } from '../../cluster/index.ts';
+import {
+  type ClusterParts,
+  type MemberMeta,
+  memberHasVersion,
+  type ShardTable,
+  unreachableFrom,
+} from '../../cluster/index.ts';
 import { agreedRetention, historyInForce, policyInForce } from '../../services/limits/index.ts';
 import type { ClusterState, StreamListeners } from '../../storage/shards/index.ts';
 import { largestOfOthers } from '../config/settings_agreement.ts';
@@ -45,6 +51,8 @@ export function clusterState(cluster: KnownCluster, table: ShardTable): ClusterS
     agreedRetentionMs: agreedRetention(cluster.raft)?.timeMs ?? 0,
     disks: new Map(members.map(({ meta: { id } }) => [id, cluster.members.diskOf(id)])),
     listeners: new Map(members.map(({ meta }) => [meta.id, listenersOf(meta)])),
+    hasOlderMembers:
+      !cluster.members.hasVersion('0.11') && members.some(({ meta }) => !memberHasVersion(meta, '0.11')),
   };
 }
 

@@ -2,13 +2,20 @@
 
 import { type ClusterParts, type Members, memberHasVersion } from '../../cluster/index.ts';
 import { type Logger, type Problem, problemKinds } from '../../lib/base/index.ts';
+import { secretsOf } from '../../lib/rpc/index.ts';
 import type { NodeFlags } from '../flags/flags.ts';
-import { secretVariable } from './cluster_secret.ts';
+import { readSecrets } from './cluster_secret.ts';
 
 const unauthenticated: Problem = {
   code: 'cluster_unauthenticated',
   severity: 'warning',
   message: 'The cluster has no secret: anyone who can reach the cluster port can read, write and delete data',
+};
+
+const previousSecret: Problem = {
+  code: 'previous_secret',
+  severity: 'warning',
+  message: 'The previous cluster secret is still accepted',
 };
 
 interface Deps {
@@ -19,8 +26,9 @@ interface Deps {
 
 export function watchClusterWarnings({ cluster, flags, log }: Deps): void {
   cluster.problems.watch(() => [...pendingUpgrade(cluster.members), ...heldVersion(cluster.members)]);
-  if (flags.clusterSecretFile !== '' || secretVariable in process.env || flags.clusterTlsCertFile !== '')
-    return;
+  const secrets = readSecrets(flags);
+  if (secrets.previousSecret !== undefined) cluster.problems.report(previousSecret);
+  if (!secretsOf(secrets).includes('') || flags.clusterTlsCertFile !== '') return;
   const expectsPeers = flags.clusterJoin.length > 0 || flags.clusterExpect > 1;
   let isReported = false;
   cluster.events.subscribe({

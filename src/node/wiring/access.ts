@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import type { ClusterNode } from '../../cluster/index.ts';
 import { systemClock } from '../../lib/base/index.ts';
+import { secretsOf } from '../../lib/rpc/index.ts';
 import {
   type AccessControl,
   AuditLog,
@@ -15,7 +16,7 @@ import { agreedSection } from '../../services/limits/index.ts';
 import { ensureAdminKey } from '../access/admin_key.ts';
 import { RaftRecords } from '../access/raft_records.ts';
 import type { LoadedConfig } from '../config/load_config.ts';
-import { readSecret } from '../peers/cluster_secret.ts';
+import { readSecrets } from '../peers/cluster_secret.ts';
 import type { NodeContext } from './context.ts';
 
 interface Node {
@@ -42,13 +43,14 @@ export function wireAccess(
   const sessions = new Sessions(records('session'), clock);
   const keys = [
     { name: 'data directory', key: ensureAdminKey(settings.dataPath, log) },
-    { name: 'cluster secret', key: readSecret(flags.clusterSecretFile) },
+    ...secretsOf(readSecrets(flags)).map((key) => ({ name: 'cluster secret', key })),
   ];
   return {
     // A command on this machine signs with the system's time, whichever clock the node works by.
     signatures: new Signatures(keys, systemClock),
     keyDirectory: resolve(settings.dataPath),
-    isClusterOpen: () => flags.webEnableAdminApi || web.hasAuthentication,
+    isClusterOpen: () =>
+      flags.webEnableAdminApi || (node.config().access === undefined && web.hasAuthentication),
     access: () => node.config().access,
     tenantLabel: () => agreedSection('tenants', node.cluster()?.raft, node.config().policy)?.label,
     sessions,

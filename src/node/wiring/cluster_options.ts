@@ -6,7 +6,7 @@ import { formatHostPort, parseHostPort } from '../../lib/rpc/index.ts';
 import { hostAndPort } from '../../server/web/index.ts';
 import type { PodPeers } from '../../services/kubernetes/index.ts';
 import { seedAddresses } from '../flags/cluster_flags.ts';
-import { isLoopbackOnly, readSecret } from '../peers/cluster_secret.ts';
+import { isLoopbackOnly, readSecrets } from '../peers/cluster_secret.ts';
 import { version } from '../version.ts';
 import { tlsFiles } from '../worker/worker_settings.ts';
 import type { NodeContext } from './context.ts';
@@ -28,13 +28,13 @@ export function clusterOptions({ flags, settings }: NodeContext, state: StartSta
     flags.kubernetesStatefulSet !== '' &&
     flags.clusterExpect <= 1 &&
     settings.nodeId === `${flags.kubernetesStatefulSet}-0`;
-  const secret = readSecret(flags.clusterSecretFile);
+  const secrets = readSecrets(flags);
   return {
     nodeId: settings.nodeId,
     clusterName: flags.clusterName,
-    secret,
+    ...secrets,
     listenAddress: flags.clusterListenAddress,
-    isLoopbackOnly: isLoopbackOnly(flags, secret),
+    isLoopbackOnly: isLoopbackOnly(flags, secrets.secret),
     advertiseAddress: flags.clusterAdvertiseAddress === '' ? undefined : flags.clusterAdvertiseAddress,
     httpAddress: reachableAddress(state.httpAddress),
     alertmanagerAddress: reachableAddress(flags.alertmanagerListenAddress),

@@ -9,7 +9,7 @@ import { portsInRange, seedAddresses } from '../flags/cluster_flags.ts';
 import { engineFeatures } from '../flags/features.ts';
 import type { ParsedNodeFlags } from '../flags/flags.ts';
 import { defaultBudgets, memoryLimitBytes } from '../memory_budgets.ts';
-import { isLoopbackOnly, readSecret } from '../peers/cluster_secret.ts';
+import { isLoopbackOnly, readSecrets } from '../peers/cluster_secret.ts';
 import { ledgerTable } from '../read_ledger.ts';
 import { layoutOf, openDataDirectory } from '../storage/data_directory.ts';
 import { storageSettings } from '../storage/storage_settings.ts';
@@ -45,7 +45,7 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     isAgent: flags.isAgent,
   });
   const { nodeId, clusterName, stores } = identity;
-  const secret = readSecret(flags.clusterSecretFile);
+  const secrets = readSecrets(flags);
   const { host } = hostAndPort(flags.clusterListenAddress);
   return {
     nodeId,
@@ -71,8 +71,8 @@ export function workerSettings(flags: ParsedNodeFlags, { prometheus, policy }: L
     blockCacheBytes: defaultBudgets(flags.memoryLimitBytes).blockCacheBytes,
     queryCacheBytes: flags.queryCacheBytes,
     listener: {
-      identity: identityOf({ nodeId, clusterName, secret }),
-      host: isLoopbackOnly(flags, secret) ? onLoopback(host) : host,
+      identity: identityOf({ nodeId, clusterName, ...secrets }),
+      host: isLoopbackOnly(flags, secrets.secret) ? onLoopback(host) : host,
       ports: workerPorts(flags.clusterWorkerPorts, Math.min(workers, stores)),
       tls: tlsFiles(flags),
     },

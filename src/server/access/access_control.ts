@@ -24,7 +24,7 @@ export interface AccessControl {
   readonly signatures: Signatures;
   /** The absolute path of the directory with the node's admin key. */
   readonly keyDirectory: string;
-  /** Without an access file: whether a flag lets every client change the cluster, or every client has a credential. */
+  /** Whether a flag lets clients without a credential change the cluster, or the listeners admit no such client. */
   readonly isClusterOpen: () => boolean;
 }
 
@@ -62,15 +62,14 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
 
 /** A caller with a credential keeps its role. Any other may sign the request. Throws Denial. */
 function clusterAdmin(reply: FastifyReply, known: Caller | undefined, control: AccessControl): Caller {
-  if (
-    known !== undefined &&
-    (known.credential !== 'none' || known.grants.some(({ role }) => role === 'admin'))
-  )
-    return known;
+  const isAnonymous = known === undefined || known.credential === 'none';
+  // `anonymous: admin` keeps clients working while they get tokens, and must not open more than before.
+  const isAdmin = known === undefined || known.grants.some(({ role }) => role === 'admin');
+  if (known !== undefined && (!isAnonymous || (isAdmin && control.isClusterOpen()))) return known;
   const name = control.signatures.signerOf(reply.request);
   if (name !== undefined) return { name, grants: everybody.grants, credential: 'bearer' };
   reply.header(keyDirectoryHeader, encodeURIComponent(control.keyDirectory));
-  if (known !== undefined) return known;
+  if (known !== undefined && !isAdmin) return known;
   throw new Denial(
     403,
     'changing the cluster needs a credential: run "torchring cluster" on the node as its user or root, or with --cluster.secret-file. --web.enable-admin-api on the node admits every client',

@@ -110,6 +110,7 @@ async function sessionView(control: AccessControl, request: FastifyRequest): Pro
     enabled: true,
     user: credential === 'none' ? null : name,
     credential,
+    ...(credential === 'none' && { isClusterLocked: !control.isClusterOpen() }),
     roles: roles.filter((role) => grants.some((grant) => includes(grant.role, role))),
     restrictions: restrictions.includes('') ? [] : restrictions,
     teams: teams.map((team) => team.name),

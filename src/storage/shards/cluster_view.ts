@@ -235,6 +235,10 @@ export class ClusterView {
     return this.#state.live.some((nodeId) => nodeId !== this.self);
   }
 
+  get hasOlderMembers(): boolean {
+    return this.#state.hasOlderMembers === true;
+  }
+
   /** The ports on which a node's workers listen. */
   listenersOf(nodeId: string): StreamListeners | undefined {
     return this.#state.listeners?.get(nodeId);

@@ -52,6 +52,8 @@ export interface ClusterState extends UnorderedWrites {
   readonly pendingLosses?: readonly KnownGap[];
   /** The listeners of the other nodes that have any. */
   readonly listeners?: ReadonlyMap<string, StreamListeners>;
+  /** A member runs release 0.10.0, whose proof of the secret is therefore in use. */
+  readonly hasOlderMembers?: boolean;
   /** The policy in force, if any. */
   readonly policy?: Policy | undefined;
   /** The retention and downsampling of the policy in force. */

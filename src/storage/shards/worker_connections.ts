@@ -20,6 +20,7 @@ import {
   ChannelServer,
   closedError,
   codedError,
+  type ListenerDeps,
   type ListenerOptions,
   type OpenPorts,
   openListener,
@@ -62,6 +63,17 @@ interface Route {
   failedDials: number;
   /** Infinity while a dial is in progress. */
   nextDialMs: number;
+}
+
+function listenerView(
+  view: ClusterView,
+): Pick<ListenerDeps, 'clusterId' | 'advertisedHost' | 'olderMembers'> {
+  const hasOlder = (): boolean => view.hasOlderMembers;
+  return {
+    clusterId: () => view.clusterId,
+    advertisedHost: () => view.listenersOf(view.self)?.host,
+    olderMembers: { arePossible: hasOlder, areExpected: hasOlder, expect: () => undefined },
+  };
 }
 
 export class WorkerConnections {
@@ -272,7 +284,7 @@ export class WorkerConnections {
     };
     let listener: WorkerListener | undefined;
     try {
-      listener = await open(options, { clock, log, onCaller, clusterId: () => this.#view.clusterId });
+      listener = await open(options, { clock, log, onCaller, ...listenerView(this.#view) });
       const opened = { stores: storesOfWorker(this.#deps.index, this.#deps.layout), port: listener.port };
       Problems.of(registry).clear(noListener);
       this.#listener = listener;

@@ -99,4 +99,9 @@ test('changing the cluster needs a credential', async (context) => {
     assert.match(await command(node, ['recover']), /^1 .*nothing to recover/);
     assert.ok(node.logLines().some((line) => /Audit/.test(line) && /data directory/.test(line)));
   });
+
+  await context.test('an anonymous admin has no credential', async () => {
+    node = await start(`--web.access.file=${nodes.file('access.yml', 'anonymous: admin')}`);
+    assert.match(await post(node, maintenance), /^403 .*needs a credential/);
+  });
 });

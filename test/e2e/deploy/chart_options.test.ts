@@ -65,6 +65,16 @@ test('mistakes in the values are named', { skip }, async () => {
     await assert.rejects(render(values), message);
 });
 
+test('the previous cluster secret is passed on, and kept if the chart generated it', { skip }, async () => {
+  for (const previousClusterSecret of ['torchring-cluster', 'own']) {
+    const objects = await render({ previousClusterSecret });
+    const [{ env }] = objects['StatefulSet/torchring'].spec.template.spec.containers;
+    const variable = env.find(({ name }: { name: string }) => name === 'TORCHRING_CLUSTER_PREVIOUS_SECRET');
+    assert.deepEqual(variable.valueFrom.secretKeyRef, { name: previousClusterSecret, key: 'secret' });
+    assert.equal('Secret/torchring-cluster' in objects, previousClusterSecret !== 'own');
+  }
+});
+
 test('links lead to the Ingress, unless externalUrl is set', { skip }, async () => {
   const link = async (values: object) =>
     /--web.external-url=([^"]*)/.exec(JSON.stringify((await render(values))['StatefulSet/torchring']))?.[1];

@@ -1,5 +1,6 @@
-{{- if not .Values.existingClusterSecret }}
-{{- $existing := lookup "v1" "Secret" .Release.Namespace (printf "%s-cluster" (include "torchring.name" .)) }}
+{{- $generated := printf "%s-cluster" (include "torchring.name" .) }}
+{{- if or (not .Values.existingClusterSecret) (eq (.Values.previousClusterSecret | default "") $generated) }}
+{{- $existing := lookup "v1" "Secret" .Release.Namespace $generated }}
 apiVersion: v1
 kind: Secret
 metadata:

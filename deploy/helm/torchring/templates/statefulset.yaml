@@ -140,6 +140,9 @@ spec:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- with .Values.previousClusterSecret }}
+            - {name: TORCHRING_CLUSTER_PREVIOUS_SECRET, valueFrom: {secretKeyRef: {name: {{ quote . }}, key: secret}}}
+            {{- end }}
             {{- with ((.Values.bucket).azure).account }}
             - {name: AZURE_STORAGE_ACCOUNT, value: {{ quote . }}}
             {{- end }}

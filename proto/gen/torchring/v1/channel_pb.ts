@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/channel.proto.
  */
 export const file_torchring_v1_channel: GenFile = /*@__PURE__*/
-  fileDesc("Chp0b3JjaHJpbmcvdjEvY2hhbm5lbC5wcm90bxIMdG9yY2hyaW5nLnYxIhgKBlBhY2tldBIOCgZmcmFtZXMYASABKAwySAoOQ2hhbm5lbFNlcnZpY2USNgoET3BlbhIULnRvcmNocmluZy52MS5QYWNrZXQaFC50b3JjaHJpbmcudjEuUGFja2V0KAEwAWIGcHJvdG8z");
+  fileDesc("Chp0b3JjaHJpbmcvdjEvY2hhbm5lbC5wcm90bxIMdG9yY2hyaW5nLnYxIhgKBlBhY2tldBIOCgZmcmFtZXMYASABKAwiLwoQQ2hhbGxlbmdlUmVxdWVzdBINCgVub25jZRgBIAEoCRIMCgRtYWNzGAIgAygJIl8KEUNoYWxsZW5nZVJlc3BvbnNlEhEKCWNoYWxsZW5nZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhkKEWhhc19vbGRlcl9tZW1iZXJzGAMgASgIEgsKA21hYxgEIAEoCTKWAQoOQ2hhbm5lbFNlcnZpY2USNgoET3BlbhIULnRvcmNocmluZy52MS5QYWNrZXQaFC50b3JjaHJpbmcudjEuUGFja2V0KAEwARJMCglDaGFsbGVuZ2USHi50b3JjaHJpbmcudjEuQ2hhbGxlbmdlUmVxdWVzdBofLnRvcmNocmluZy52MS5DaGFsbGVuZ2VSZXNwb25zZWIGcHJvdG8z");
 
 /**
  * @generated from message torchring.v1.Packet
@@ -34,6 +34,70 @@ export const PacketSchema: GenMessage<Packet> = /*@__PURE__*/
   messageDesc(file_torchring_v1_channel, 0);
 
 /**
+ * @generated from message torchring.v1.ChallengeRequest
+ */
+export type ChallengeRequest = Message<"torchring.v1.ChallengeRequest"> & {
+  /**
+   * @generated from field: string nonce = 1;
+   */
+  nonce: string;
+
+  /**
+   * A MAC of the nonce for each secret of the caller. Without one, a stranger could get a MAC to guess the secret with.
+   *
+   * @generated from field: repeated string macs = 2;
+   */
+  macs: string[];
+};
+
+/**
+ * Describes the message torchring.v1.ChallengeRequest.
+ * Use `create(ChallengeRequestSchema)` to create a new message.
+ */
+export const ChallengeRequestSchema: GenMessage<ChallengeRequest> = /*@__PURE__*/
+  messageDesc(file_torchring_v1_channel, 1);
+
+/**
+ * @generated from message torchring.v1.ChallengeResponse
+ */
+export type ChallengeResponse = Message<"torchring.v1.ChallengeResponse"> & {
+  /**
+   * Admits one call.
+   *
+   * @generated from field: string challenge = 1;
+   */
+  challenge: string;
+
+  /**
+   * The address that the callee advertises for this port; empty until it knows that.
+   *
+   * @generated from field: string address = 2;
+   */
+  address: string;
+
+  /**
+   * The cluster may have members that run release 0.10.0.
+   *
+   * @generated from field: bool has_older_members = 3;
+   */
+  hasOlderMembers: boolean;
+
+  /**
+   * Covers the caller's nonce and the fields above.
+   *
+   * @generated from field: string mac = 4;
+   */
+  mac: string;
+};
+
+/**
+ * Describes the message torchring.v1.ChallengeResponse.
+ * Use `create(ChallengeResponseSchema)` to create a new message.
+ */
+export const ChallengeResponseSchema: GenMessage<ChallengeResponse> = /*@__PURE__*/
+  messageDesc(file_torchring_v1_channel, 2);
+
+/**
  * Served on each worker's port and on the cluster port. There, a stream with the metadata torchring-shard is relayed
  * to the worker that has that shard, and the control thread serves the others itself.
  *
@@ -49,6 +113,16 @@ export const ChannelService: GenService<{
     methodKind: "bidi_streaming";
     input: typeof PacketSchema;
     output: typeof PacketSchema;
+  },
+  /**
+   * Precedes every other call to this port. See "Admission of peers" in docs/design/membership.md.
+   *
+   * @generated from rpc torchring.v1.ChannelService.Challenge
+   */
+  challenge: {
+    methodKind: "unary";
+    input: typeof ChallengeRequestSchema;
+    output: typeof ChallengeResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_torchring_v1_channel, 0);

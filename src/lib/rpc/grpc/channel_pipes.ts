@@ -1,4 +1,5 @@
 /** The two ends of a gRPC stream of `ChannelService`, as pipes. */
+
 import type {
   Client,
   ClientDuplexStream,
@@ -9,6 +10,7 @@ import type {
 import { ChannelService } from '../../../../proto/gen/torchring/v1/channel_pb.ts';
 import { ByteFormatError, ByteReader, ByteWriter, type CodedError } from '../../base/index.ts';
 import { closedError, type Pipe, TransportPipe } from '../channel/pipe.ts';
+import type { CallProof } from './call_proof.ts';
 import { pathOf } from './grpc_service.ts';
 import { toServiceError } from './status.ts';
 
@@ -47,8 +49,13 @@ export const channelMethod: MethodDefinition<Uint8Array, Uint8Array> = {
   responseDeserialize: decodePacket,
 };
 
-export const openStream = (client: Client, metadata: Metadata): ClientStream =>
-  client.makeBidiStreamRequest(channelMethod.path, encodePacket, decodePacket, metadata);
+export function openStream(client: Client, metadata: Metadata, proof: CallProof): ClientStream {
+  const { credentials } = proof;
+  const stream = client.makeBidiStreamRequest(channelMethod.path, encodePacket, decodePacket, metadata, {
+    credentials,
+  });
+  return stream.once('status', () => proof.cancel());
+}
 
 function streamPipe(stream: ClientStream | ServerStream, close: (error: CodedError) => void): TransportPipe {
   const send = (frames: Uint8Array): boolean => stream.write(frames);

@@ -2,16 +2,19 @@
  * Calls to other nodes: one channel per address, every call with a deadline, the cluster's name and the
  * proof of its secret. A refusal is logged here too, so that the operator finds it on both sides.
  */
+
 import type { Message } from '@bufbuild/protobuf';
 import { type ChannelCredentials, type Client, connectivityState, Metadata } from '@grpc/grpc-js';
 import { NodeService } from '../../../../proto/gen/torchring/v1/node_pb.ts';
 import { type Clock, errorText, type Logger, systemClock } from '../../base/index.ts';
 import { type ChannelClient, ChannelClients } from '../channel/client.ts';
 import { closedError, type Pipe } from '../channel/pipe.ts';
+import type { OlderMembers } from '../compat/fixed_proof.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
 import { type ClusterIdentity, identityHeaders } from '../identity.ts';
 import { channelsMax, connectMsMin, deadlineMsMax, keepaliveOptions } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
+import { CallProof } from './call_proof.ts';
 import { type ClientStream, clientPipe, openStream, shardHeader } from './channel_pipes.ts';
 import { grpcMethod, type UnaryCalls, type UnaryName } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
@@ -22,6 +25,7 @@ export interface ClientPoolOptions {
   readonly identity: ClusterIdentity;
   /** Empty, or absent, while the node belongs to no cluster. */
   readonly clusterId?: () => string;
+  readonly olderMembers?: OlderMembers | undefined;
   readonly credentials: ChannelCredentials;
   readonly serverName: string | undefined;
 }
@@ -33,6 +37,16 @@ interface Cancellable {
 export interface CallOptions {
   readonly deadlineMs: number;
   readonly signal?: AbortSignal;
+}
+
+/** The node that responded advertises another address. */
+class OtherAddressError extends TransportError {
+  readonly advertised: string;
+
+  constructor({ code, message }: TransportError, advertised: string) {
+    super(code, message);
+    this.advertised = advertised;
+  }
 }
 
 export class ClientPool {
@@ -51,6 +65,8 @@ export class ClientPool {
   readonly #streams = new Set<Cancellable>();
   readonly #controlChannels: ChannelClients;
   readonly #callStreams = new Map<string, CallStream>();
+  /** The addresses whose last call carried the proof of release 0.10.0. */
+  readonly #older = new Set<string>();
   #onDisconnect: (address: string) => void = () => undefined;
   #closed = false;
 
@@ -70,7 +86,23 @@ export class ClientPool {
     request: UnaryCalls[N][0],
     options: CallOptions,
   ): Promise<UnaryCalls[N][1]> {
+    try {
+      return await this.#call(address, name, request, options);
+    } catch (error) {
+      // A seed may be any address of its node. All other calls are meant for the member that advertises theirs.
+      if (name !== 'gossip' || !(error instanceof OtherAddressError)) throw error;
+      return this.#call(error.advertised, name, request, options);
+    }
+  }
+
+  async #call<N extends UnaryName>(
+    address: string,
+    name: N,
+    request: UnaryCalls[N][0],
+    options: CallOptions,
+  ): Promise<UnaryCalls[N][1]> {
     this.#followClusterId();
+    this.#dropOlder();
     const deadlineMs = Math.min(options.deadlineMs, deadlineMsMax);
     const streamed = this.#callStreams
       .get(address)
@@ -122,19 +154,23 @@ export class ClientPool {
         return;
       }
       const onAbort = (): void => call.cancel();
-      const call = this.#channel(address).makeUnaryRequest(
+      const client = this.#channel(address);
+      const proof = this.#proof(client, address);
+      const call = client.makeUnaryRequest(
         method.path,
         method.serializeRequest,
         method.deserializeResponse,
         request as Message,
         this.#metadata,
-        { deadline: this.#deadline(options.deadlineMs) },
+        { deadline: this.#deadline(options.deadlineMs), credentials: proof.credentials },
         (error, response) => {
           options.signal?.removeEventListener('abort', onAbort);
           this.#ended(address, call);
+          proof.cancel();
           // The method's own codec made the response.
           if (error === null && response !== undefined) resolve(response as unknown as UnaryCalls[N][1]);
-          else reject(this.#failure(error, address));
+          else if (proof.advertised === undefined) reject(this.#failure(error, address));
+          else reject(new OtherAddressError(this.#failure(error, address), proof.advertised));
         },
       );
       options.signal?.addEventListener('abort', onAbort, { once: true });
@@ -159,10 +195,25 @@ export class ClientPool {
     this.#followClusterId();
     const metadata = this.#metadata.clone();
     for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
-    const stream = openStream(this.#channel(address), metadata);
+    const client = this.#channel(address);
+    const stream = openStream(client, metadata, this.#proof(client, address));
     this.#begun(address, stream);
     this.#streams.add(stream);
     return stream;
+  }
+
+  #proof(client: Client, address: string): CallProof {
+    const { identity, olderMembers } = this.#options;
+    const onProof = (isFixed: boolean): void =>
+      void (isFixed ? this.#older.add(address) : this.#older.delete(address));
+    return new CallProof({ client, address, metadata: this.#metadata, identity, olderMembers, onProof });
+  }
+
+  /** Such a callee has proved nothing, so its streams end when the upgrade is final. */
+  #dropOlder(): void {
+    const { identity, olderMembers } = this.#options;
+    if (this.#older.size === 0 || olderMembers?.arePossible() !== false || identity.secret === '') return;
+    for (const address of this.#older) this.forget(address);
   }
 
   /** Drops the channel to an address that is not used any more. */
@@ -172,6 +223,7 @@ export class ClientPool {
     this.#channels.delete(address);
     this.#openedMs.delete(address);
     this.#callStreams.delete(address);
+    this.#older.delete(address);
   }
 
   /**

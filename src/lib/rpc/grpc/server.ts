@@ -1,9 +1,12 @@
 /** A gRPC listener that serves the channel. It checks who calls before anything else. */
+
 import type { Http2Server } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { DescService } from '@bufbuild/protobuf';
+import { create } from '@bufbuild/protobuf';
 import {
   type ServerOptions as GrpcOptions,
+  type handleUnaryCall,
   logVerbosity,
   Metadata,
   Server,
@@ -11,11 +14,19 @@ import {
   setLogVerbosity,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import {
+  type ChallengeRequest,
+  type ChallengeResponse,
+  ChallengeResponseSchema,
+  ChannelService,
+} from '../../../../proto/gen/torchring/v1/channel_pb.ts';
 import type { Clock, Logger } from '../../base/index.ts';
-import { wildcardHost } from '../address.ts';
-import type { Pipe } from '../channel/pipe.ts';
+import { formatHostPort, parseHostPort, wildcardHost } from '../address.ts';
+import { Challenges, proofHeader, secretDiffers } from '../challenge.ts';
+import { checkedPipe, type Pipe } from '../channel/pipe.ts';
+import { fixedProofHeader, fixedProofRefusal, type OlderMembers } from '../compat/fixed_proof.ts';
 import { codedError, TransportError, transportErrorCodes } from '../errors.ts';
-import { type ClusterIdentity, clusterIdHeader, fromHeader, refusalOf, secretProof } from '../identity.ts';
+import { type ClusterIdentity, clusterIdHeader, fromHeader, refusalOf } from '../identity.ts';
 import { flowWindowBytes, messageBytesMax } from '../limits.ts';
 import { LogThrottle } from '../throttled_log.ts';
 import { channelMethod, type ServerStream, serverPipe, shardHeader } from './channel_pipes.ts';
@@ -26,6 +37,9 @@ import type { TransportCredentials } from './tls.ts';
 
 export interface ServerOptions {
   readonly identity: ClusterIdentity;
+  /** The address at which peers call the given port; empty while it is unknown. By default, the one that is bound. */
+  readonly advertised?: ((port: number) => string) | undefined;
+  readonly olderMembers?: OlderMembers | undefined;
   /** Released when the server stops. */
   readonly credentials: TransportCredentials;
   readonly channel: NodeHandlers['channel'];
@@ -43,17 +57,20 @@ interface AnyCall {
   on(event: 'cancelled', listener: () => void): unknown;
 }
 
+const headerOf = ({ metadata }: AnyCall, name: string): string => String(metadata.get(name)[0] ?? '');
+
 export class RpcServer {
   readonly #options: ServerOptions;
   readonly #log: Logger;
-  readonly #proof: string;
+  readonly #challenges: Challenges;
   readonly #throttle: LogThrottle;
   readonly #server: Server;
+  #bound = { host: '', port: 0 };
 
   constructor(options: ServerOptions, deps: { clock: Clock; log: Logger }) {
     this.#options = options;
     this.#log = deps.log;
-    this.#proof = secretProof(options.identity);
+    this.#challenges = new Challenges(options.identity, deps.clock);
     this.#throttle = new LogThrottle(deps.clock);
     this.#server = new Server({
       'grpc.max_receive_message_length': messageBytesMax,
@@ -62,8 +79,8 @@ export class RpcServer {
       ...options.grpcOptions,
     });
     this.#server.addService(
-      { open: channelMethod },
-      { open: this.streaming((stream, caller) => this.#open(stream, caller)) },
+      { ...grpcServiceDefinition(ChannelService), open: channelMethod },
+      { open: this.streaming((stream, caller) => this.#open(stream, caller)), challenge: this.#challenge },
     );
   }
 
@@ -84,6 +101,7 @@ export class RpcServer {
             ),
           );
         else {
+          this.#bound = { ...parseHostPort(target, 'listen address'), port };
           for (const server of this.#http2Servers) {
             widenWindows(server);
             this.#logTlsFailures(server);
@@ -125,22 +143,62 @@ export class RpcServer {
     this.#server.addService(grpcServiceDefinition(service), implementation);
   }
 
+  readonly #challenge: handleUnaryCall<ChallengeRequest, ChallengeResponse> = (call, respond) => {
+    const { advertised, olderMembers } = this.#options;
+    const response = this.#challenges.issue(call.request, {
+      address: advertised?.(this.#bound.port) ?? formatHostPort(this.#bound),
+      hasOlderMembers: olderMembers?.areExpected() === true,
+    });
+    if (this.#passes(call, () => (response === undefined ? secretDiffers : undefined), respond))
+      respond(null, create(ChallengeResponseSchema, response));
+  };
+
   /** The call's context, or undefined when it was refused with the given status. */
   protected admit(call: AnyCall, refuse: (error: Partial<ServiceError>) => void): CallContext | undefined {
-    const headerOf = (name: string): string => String(call.metadata.get(name)[0] ?? '');
-    const reason = refusalOf(this.#options.identity, this.#proof, headerOf);
-    if (reason !== undefined) {
-      const from = headerOf(fromHeader);
-      const peer = call.getPeer();
-      if (this.#throttle.allows(`${peer.replace(/:\d+$/, '')} ${reason}`)) {
-        this.#log.warn({ peer, from, reason }, strangerText);
-      }
-      refuse(refusedStatus(reason));
-      return undefined;
-    }
+    const proof = headerOf(call, proofHeader);
+    const proofRefusal = () =>
+      proof === '' ? this.#fixedProofRefusal(call) : this.#challenges.redeem(proof);
+    if (!this.#passes(call, proofRefusal, refuse)) return undefined;
     const abort = new AbortController();
     call.on('cancelled', () => abort.abort(new Error('the caller cancelled')));
-    return { from: headerOf(fromHeader), clusterId: headerOf(clusterIdHeader), signal: abort.signal };
+    return {
+      from: headerOf(call, fromHeader),
+      clusterId: headerOf(call, clusterIdHeader),
+      signal: abort.signal,
+    };
+  }
+
+  #fixedProofRefusal(call: AnyCall): string | undefined {
+    return fixedProofRefusal(
+      this.#options.identity,
+      this.#options.olderMembers,
+      headerOf(call, fixedProofHeader),
+    );
+  }
+
+  #passes(
+    call: AnyCall,
+    proofRefusal: () => string | undefined,
+    refuse: (error: Partial<ServiceError>) => void,
+  ): boolean {
+    const reason = refusalOf(this.#options.identity, (name) => headerOf(call, name), proofRefusal);
+    if (reason === undefined) return true;
+    const peer = call.getPeer();
+    if (this.#throttle.allows(`${peer.replace(/:\d+$/, '')} ${reason}`))
+      this.#log.warn({ peer, from: headerOf(call, fromHeader), reason }, strangerText);
+    refuse(refusedStatus(reason));
+    return false;
+  }
+
+  /** A stream that was admitted by the proof of release 0.10.0 ends when the upgrade is final. */
+  #pipeOf(stream: ServerStream): Pipe {
+    const pipe = serverPipe(stream);
+    const { identity, olderMembers } = this.#options;
+    if (headerOf(stream, proofHeader) !== '' || identity.secret === '') return pipe;
+    return checkedPipe(pipe, () => {
+      const reason = olderMembers?.arePossible() ? undefined : this.#fixedProofRefusal(stream);
+      if (reason !== undefined) throw new TransportError(transportErrorCodes.refused, reason);
+    });
   }
 
   /** The handler of a bidirectional method. */
@@ -156,7 +214,7 @@ export class RpcServer {
   }
 
   #open(stream: ServerStream, caller: CallContext): void {
-    const pipe = serverPipe(stream);
+    const pipe = this.#pipeOf(stream);
     const [shard] = stream.metadata.get(shardHeader);
     try {
       const { calls, channel } = this.#options;

@@ -28,6 +28,7 @@ function isServiceError(error: unknown): error is ServiceError {
 /** Strips the library's boilerplate around the reason for a connection failure. */
 const ownWords = (details: string): string =>
   details
+    .replace(/^Getting metadata from plugin failed with error: /, '')
     .replace(/^No connection established\. Last error: /, '')
     .replace(/\.? Resolution note: $/, '')
     .replace(/^(undefined|null)$/, 'connection failed');

@@ -2,6 +2,7 @@
  * A worker's own gRPC listener, and its connections to those of other nodes. Each connection carries one stream of
  * the channel. It has no keepalive: the channel pings only while requests are pending.
  */
+
 import { Metadata } from '@grpc/grpc-js';
 import { errorText } from '../../base/index.ts';
 import { formatHostPort, type HostPort } from '../address.ts';
@@ -10,6 +11,7 @@ import { TransportError, transportErrorCodes } from '../errors.ts';
 import { clusterIdMismatch, identityHeaders } from '../identity.ts';
 import { connectMsMin } from '../limits.ts';
 import type { ListenerDeps, ListenerOptions, WorkerListener } from '../listener_types.ts';
+import { CallProof } from './call_proof.ts';
 import { clientPipe, openStream } from './channel_pipes.ts';
 import type { CallContext } from './grpc_service.ts';
 import { newClient } from './new_client.ts';
@@ -24,7 +26,13 @@ export async function listen(options: ListenerOptions, deps: ListenerDeps): Prom
     if (mismatch !== undefined) throw new TransportError(transportErrorCodes.refused, mismatch);
     deps.onCaller(from, pipe);
   };
-  const server = new RpcServer({ identity: options.identity, credentials, channel }, deps);
+  const { olderMembers } = deps;
+  const advertised = (port: number): string =>
+    formatHostPort({ host: deps.advertisedHost?.() ?? options.host, port });
+  const server = new RpcServer(
+    { identity: options.identity, credentials, channel, advertised, olderMembers },
+    deps,
+  );
   try {
     return {
       port: await listenOnFirstFree(server, options),
@@ -53,13 +61,17 @@ function dial(
   target: HostPort,
   credentials: TransportCredentials,
   { identity }: ListenerOptions,
-  { clock, clusterId }: ListenerDeps,
+  { clock, clusterId, olderMembers }: ListenerDeps,
 ): Promise<Pipe> {
   const address = formatHostPort(target);
   // The library's retries would add a layer to every packet, and the caller dials again anyway.
   const client = newClient(address, credentials.client, credentials.serverName, { 'grpc.enable_retries': 0 });
   const metadata = Metadata.fromHttp2Headers(identityHeaders(identity, clusterId()));
-  const stream = openStream(client, metadata);
+  const stream = openStream(
+    client,
+    metadata,
+    new CallProof({ client, address, metadata, identity, olderMembers }),
+  );
   return new Promise((resolve, reject) => {
     const timer = clock.after(connectMsMin, () => {
       reject(closedError(`call to ${address}: connection timed out`));
