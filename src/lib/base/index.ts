@@ -54,6 +54,7 @@ export {
   Summary,
   summedExposition,
 } from './metrics.ts';
+export { extendsText, nearest } from './nearest.ts';
 export { clockToleranceMs, NodeClock } from './node_clock.ts';
 export type { Destination, OutsideWork } from './outside_work.ts';
 export { hurryLongWork, nextTurn, Pace, sharedTurn } from './pace.ts';

@@ -10,6 +10,7 @@ import { environmentName, flagTable, flagText } from './flag_table.ts';
 import type { NodeFlags, ParsedNodeFlags } from './flags.ts';
 import { ignoredFlags } from './ignored_flags.ts';
 import { podOverrides } from './kubernetes_flags.ts';
+import { unknownVariables } from './variables.ts';
 
 /** Texts by flag name: several where a flag was given several times; `true`/`false` for switches. */
 export type GivenFlags = ReadonlyMap<string, readonly string[]>;
@@ -29,6 +30,7 @@ export function resolveNodeFlags(
   environment: Environment,
   isReadable: (path: string) => boolean,
 ): ParsedNodeFlags {
+  checkVariables(environment);
   const values: Partial<Record<keyof NodeFlags, NodeFlags[keyof NodeFlags]>> = {};
   const flagTexts: Record<string, string> = {};
   const notYetEffective: string[] = [];
@@ -71,6 +73,12 @@ export function resolveNodeFlags(
     );
   const effective = withMode(flags, givenNames, isReadable);
   return { ...effective, givenNames, flagTexts, hasClusterFlags, notYetEffective, ignoredInPod };
+}
+
+/** A misspelt variable could be the one that turns on access control. */
+function checkVariables(environment: Environment): void {
+  const unknown = unknownVariables(environment);
+  if (unknown.length > 0) throw new FlagError(unknown.join('\n'));
 }
 
 /** Also updates `flagTexts`. */

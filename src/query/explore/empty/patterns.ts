@@ -1,7 +1,8 @@
 /** Corrects a matcher that was meant to select several values. */
+
+import { extendsText } from '../../../lib/base/index.ts';
 import { Matcher, MatchType } from '../../../lib/model/index.ts';
 import { escapedForRegexp } from '../reader.ts';
-import { extendsText } from './nearest.ts';
 
 /** The matcher with `=~`, if the pattern is valid and matches one of the values. */
 export function asPattern(label: string, pattern: string, values: readonly string[]): Matcher | undefined {

@@ -1,11 +1,10 @@
 /** Why a selector returns nothing: its metric name, one of its matchers, or the time. */
-import { inSlices } from '../../../lib/base/index.ts';
+import { inSlices, nearest } from '../../../lib/base/index.ts';
 import { formatDuration, Matcher, MatchType, metricNameLabel, quoteGo } from '../../../lib/model/index.ts';
 import { type MatrixSelector, printExpr, type VectorSelector } from '../../promql/index.ts';
 import { instantAt, type Period, type Reader, selectorText } from '../reader.ts';
 import type { Range } from '../types.ts';
 import { type Finding, hasSeries, listText } from './finding.ts';
-import { nearest } from './nearest.ts';
 import { asPattern, withPattern } from './patterns.ts';
 
 /** How far the search goes beyond what the query reads. A name that never existed would otherwise open every block. */

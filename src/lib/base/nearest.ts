@@ -1,5 +1,5 @@
 /** Finds the name or value that a misspelt one stands for. */
-import type { Steps } from '../../../lib/base/index.ts';
+import type { Steps } from './steps.ts';
 
 const lengthMax = 200;
 
