@@ -4,6 +4,7 @@ export {
   findRuleFiles,
   loadPrometheusConfig,
   parsePrometheusConfig,
+  unsupportedDiscovery,
 } from './config/config.ts';
 export {
   diskFiles,

@@ -15,5 +15,5 @@ export { type WatchedObjects, watchKubernetes } from './kubernetes/watch.ts';
 export { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
 export { ProviderTrials } from './provider_trials.ts';
 export type { DiscoveryDeps } from './refresh.ts';
-export { createDiscovery, discoveryScope, ignoredMechanisms, supportedMechanisms } from './registry.ts';
+export { createDiscovery, discoveryScope, supportedMechanisms, unsupportedMechanisms } from './registry.ts';
 export type { Discovery, Publish, TargetGroup } from './target_group.ts';

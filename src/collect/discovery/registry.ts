@@ -82,7 +82,7 @@ export function discoveryScope(config: Section): DiscoveryScope {
 }
 
 /** The unsupported mechanisms among `configs`, sorted and without duplicates. */
-export function ignoredMechanisms(configs: readonly DiscoveryConfig[]): readonly MechanismName[] {
+export function unsupportedMechanisms(configs: readonly DiscoveryConfig[]): readonly MechanismName[] {
   const names = new Set(configs.map(({ mechanism }) => mechanism).filter((name) => !byName.has(name)));
   return [...names].toSorted();
 }

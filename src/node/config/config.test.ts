@@ -5,11 +5,11 @@ import { ConfigError } from '../../lib/config/index.ts';
 import {
   type FileReader,
   findRuleFiles,
-  ignoredMechanisms,
   loadPrometheusConfig,
   loadRuleGroups,
   type PrometheusConfig,
   parsePrometheusConfig,
+  unsupportedDiscovery,
 } from './config.ts';
 
 function parse(text: string, environment: Readonly<Record<string, string>> = {}): PrometheusConfig {
@@ -128,7 +128,10 @@ scrape_configs:
     aws_sd_configs: [{role: ec2}, {role: rds}]
     kuma_sd_configs: [{server: 'http://e'}]
 `);
-  assert.deepEqual(ignoredMechanisms(config), ['kuma', 'rds']);
+  assert.deepEqual(
+    unsupportedDiscovery(config).map(({ message }) => message.split(' ')[2]),
+    ['kuma', 'rds'],
+  );
   const [file] = (config.scrapeConfigs[0]?.serviceDiscoveryConfigs ?? []).filter(
     (sd) => sd.mechanism === 'file',
   );

@@ -5,8 +5,7 @@ import {
   checkStaticTargets,
   type DiscoveryConfig,
   discoverySections,
-  ignoredMechanisms as ignoredOf,
-  type MechanismName,
+  unsupportedMechanisms,
 } from '../../collect/discovery/index.ts';
 import {
   type GlobalConfig,
@@ -269,14 +268,28 @@ export async function loadRuleGroups(
   return groups;
 }
 
-/** The discovery mechanisms that the configuration uses but Torchring does not support yet. */
-export function ignoredMechanisms(
-  config: Pick<PrometheusConfig, 'scrapeConfigs' | 'alerting'>,
-): readonly MechanismName[] {
-  return ignoredOf(
-    [...config.scrapeConfigs, ...config.alerting.alertmanagers].flatMap(
-      ({ serviceDiscoveryConfigs }) => serviceDiscoveryConfigs,
-    ),
+/** The discovery sections that Prometheus accepts and Torchring cannot run. `path` leads to the job or endpoint. */
+export function unsupportedDiscovery({
+  scrapeConfigs,
+  alerting,
+}: Pick<PrometheusConfig, 'scrapeConfigs' | 'alerting'>): { path: (string | number)[]; message: string }[] {
+  const users = [
+    ...scrapeConfigs.map((job, index) => ({
+      ...job,
+      path: ['scrape_configs', index],
+      effect: `the targets that it would find for scrape job "${job.jobName}" are not scraped`,
+    })),
+    ...alerting.alertmanagers.map((endpoint, index) => ({
+      ...endpoint,
+      path: ['alerting', 'alertmanagers', index],
+      effect: 'the Alertmanagers that it would find get no alerts',
+    })),
+  ];
+  return users.flatMap(({ serviceDiscoveryConfigs, path, effect }) =>
+    unsupportedMechanisms(serviceDiscoveryConfigs).map((name) => ({
+      path,
+      message: `service discovery ${name} is not supported, so ${effect}`,
+    })),
   );
 }
 

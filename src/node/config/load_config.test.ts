@@ -7,28 +7,6 @@ async function said(text: string): Promise<readonly string[]> {
   return (await loadConfig({ prometheus: 'p.yml', alertmanager: '' }, files)).notYetEffective;
 }
 
-test('each unsupported discovery mechanism is named once', async () => {
-  const lines = await said(`scrape_configs:
-- job_name: a
-  static_configs: [{targets: [x]}]
-  file_sd_configs: [{files: [x.json]}]
-  http_sd_configs: [{url: 'http://x'}]
-  dns_sd_configs: [{names: [x]}]
-  stackit_sd_configs: [{}, {}]
-- job_name: b
-  stackit_sd_configs: [{}]
-  kubernetes_sd_configs: [{role: pod}]
-  lightsail_sd_configs: [{region: r}]
-  kuma_sd_configs: [{server: 'http://e'}]
-`);
-  assert.deepEqual(
-    lines,
-    ['kuma', 'lightsail', 'stackit'].map(
-      (name) => `service discovery ${name} is ignored: it is not supported yet`,
-    ),
-  );
-});
-
 test('sections without effect are named, unless they are empty', async () => {
   const quiet = 'alerting: {alertmanagers: [{static_configs: [{targets: []}]}]}\nruntime: {}\notlp: {}\n';
   assert.deepEqual(await said(quiet), []);

@@ -10,7 +10,6 @@ import {
   type FileReader,
   findRuleFiles,
   gogcDefault,
-  ignoredMechanisms,
   loadPrometheusConfig,
   loadRuleGroups,
   type PrometheusConfig,
@@ -122,9 +121,7 @@ const unheardAlerts =
 
 /** One sentence per setting of prometheus.yml that has no effect. */
 export function notYetEffective(prometheus: PrometheusConfig): string[] {
-  const sentences = [...ignoredMechanisms(prometheus)].map(
-    (name) => `service discovery ${name} is ignored: it is not supported yet`,
-  );
+  const sentences: string[] = [];
   const section = (isUsed: boolean, name: string): void => {
     if (isUsed) sentences.push(`section ${name} has no effect yet`);
   };

@@ -39,6 +39,29 @@ async function file(name: string, text: string): Promise<string> {
   return path;
 }
 
+test('unsupported service discovery fails the check at its line, although its syntax is valid', async () => {
+  const path = await file(
+    'marathon.yml',
+    `scrape_configs:
+- {job_name: a, static_configs: [{targets: [x]}]}
+- {job_name: b, marathon_sd_configs: [{servers: [x]}, {servers: [y]}]}
+alerting:
+  alertmanagers:
+  - aws_sd_configs: [{role: rds, region: r}]
+`,
+  );
+  const { exitCode, error } = await check('config', path);
+  assert.equal(exitCode, 1);
+  assert.equal(
+    error.match(/marathon\.yml:3:.* marathon is not supported.* job "b" are not scraped/g)?.length,
+    1,
+  );
+  assert.match(error, /marathon\.yml:6:.* rds is not supported.* get no alerts/);
+  const syntax = await check('config', '--syntax-only', path);
+  assert.equal(syntax.exitCode, 0);
+  assert.match(syntax.out, /WARNING: service discovery marathon is not supported/);
+});
+
 const experimentalRules = 'groups: [{name: g, rules: [{record: a, expr: "limitk(1, up)"}]}]';
 
 test('rules may use an experimental function only if its feature is enabled', async () => {

@@ -19,6 +19,7 @@ import {
   type PrometheusConfig,
   parsePrometheusConfig,
   ruleFileChecks,
+  unsupportedDiscovery,
   validateNotificationTemplate,
 } from '../../../node/index.ts';
 import { loadAccess, overlapWarnings } from '../../../server/access/index.ts';
@@ -180,10 +181,16 @@ async function checkConfig(file: string, options: CheckOptions, files: Files): P
   const agentWarnings = options.agent ? checkAgentConfig(file, config) : [];
   const missing = syntaxOnly ? [] : await missingFiles(config);
   const targets = await checkTargets(config, syntaxOnly);
-  const problems = [...missing, ...targets.problems];
+  const unsupported = unsupportedDiscovery(config);
+  const problems = [...missing, ...targets.problems, ...(syntaxOnly ? [] : unsupported)];
   if (problems.length > 0) throw await placed(problems, config, file);
   const ruleFiles = syntaxOnly ? [] : await existingRuleFiles(config);
-  const lines = [...targets.warnings, ...[...agentWarnings, ...notYetEffective(config)].map(warningLine)];
+  const warnings = [
+    ...unsupported.map(({ message }) => message),
+    ...agentWarnings,
+    ...notYetEffective(config),
+  ];
+  const lines = [...targets.warnings, ...warnings.map(warningLine)];
   if (ruleFiles.length > 0) lines.push(`SUCCESS: ${ruleFiles.length} rule files found`);
   lines.push(`SUCCESS: ${file} is valid prometheus config file syntax`);
   return { lines, ruleFiles, lintFindings: syntaxOnly ? [] : lintJobs(config, options) };
