@@ -5,7 +5,7 @@ import type { NodeFlags } from './flags.ts';
 
 test('the feature list follows the flags, and says what is not supported', () => {
   const names = [
-    'otlp-deltatocumulative',
+    'otlp-native-delta-ingestion',
     'promql-binop-fill-modifiers',
     'type-and-unit-labels',
     'created-timestamp-zero-ingestion',
@@ -14,7 +14,7 @@ test('the feature list follows the flags, and says what is not supported', () =>
     const flags: Partial<NodeFlags> = { enableFeatures: isOn ? names : [], webEnableOtlpReceiver: isOn };
     assert.partialDeepStrictEqual(featureList(flags as NodeFlags), {
       api: { otlp_write_receiver: isOn, query_stats: true },
-      otlp_receiver: { delta_conversion: isOn, native_delta_ingestion: false },
+      otlp_receiver: { delta_conversion: !isOn, native_delta_ingestion: isOn },
       promql: { fill_left: isOn, type_and_unit_labels: isOn },
       scrape: { start_timestamp_zero_ingestion: isOn },
       service_discovery_providers: { ec2: true, triton: false },

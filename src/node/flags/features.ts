@@ -41,9 +41,8 @@ export const autoReloads = (flags: {
 
 const deltaToCumulative = 'otlp-deltatocumulative';
 
-/** Native ingestion wins when both are given. */
 export const sumsDeltas = (names: readonly string[]): boolean =>
-  names.includes(deltaToCumulative) && !names.includes('otlp-native-delta-ingestion');
+  !names.includes('otlp-native-delta-ingestion');
 
 const perStepStats = 'promql-per-step-stats';
 

@@ -5,6 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { ProtobufMetricsSerializer } from '@opentelemetry/otlp-transformer';
 import { message, text } from '../../../src/collect/scrape/testing/proto_writer.ts';
 import { encodeOtlp } from '../../../src/formats/remote/otlp/testing/encode.ts';
+import { query } from '../../harness/api.ts';
 import { startNode } from '../../harness/nodes.ts';
 
 /** Wire type 1, written by hand: OTLP's times and numbers are fixed64. */
@@ -90,7 +91,7 @@ test('OTLP metrics by protobuf and JSON, compressed or not, are series of their 
   assert.deepEqual(await find('count({job="till"})'), ['{} 5']);
 });
 
-test('the sender is told of dropped deltas, and an overtaken batch does not fail on target_info', async (context) => {
+test('deltas are summed, the sender is told of dropped points, and an overtaken batch does not fail on target_info', async (context) => {
   const node = await startNode(context, ['--web.enable-otlp-receiver']);
   const nowMs = Date.now();
   const attributes = ['service.name', 'cloud.region'].map((key) => ({ key, value: { stringValue: 'x' } }));
@@ -112,12 +113,14 @@ test('the sender is told of dropped deltas, and an overtaken batch does not fail
   assert.equal(await postJson(request('newer', nowMs, 2)), '200 {}');
   assert.equal(await postJson(request('older', nowMs - 5_000, 2)), '200 {}');
   assert.match(await postJson(request('newer', nowMs - 5_000, 2)), /^400 out of order sample: newer/);
-  const errorMessage =
-    'invalid temporality and type combination for metric "d": delta metrics need --enable-feature=otlp-deltatocumulative';
-  const delta = request('d', nowMs, 1);
+  for (const timeMs of [nowMs - 2_000, nowMs - 1_000])
+    assert.equal(await postJson(request('d', timeMs, 1)), '200 {}');
+  assert.equal((await query(node.url, 'd')).data.result[0]?.value[1], '4');
+  const errorMessage = 'invalid temporality and type combination for metric "u"';
+  const unspecified = request('u', nowMs, 0);
   const partialSuccess = { rejectedDataPoints: '2', errorMessage };
-  assert.equal(await postJson(delta), `200 ${JSON.stringify({ partialSuccess })}`);
-  const response = await post(encodeOtlp(delta), 'application/x-protobuf');
+  assert.equal(await postJson(unspecified), `200 ${JSON.stringify({ partialSuccess })}`);
+  const response = await post(encodeOtlp(unspecified), 'application/x-protobuf');
   assert.equal(response.headers.get('content-type'), 'application/x-protobuf');
   const decoded = ProtobufMetricsSerializer.deserializeResponse(new Uint8Array(await response.arrayBuffer()));
   assert.deepEqual({ ...decoded.partialSuccess }, { rejectedDataPoints: 2, errorMessage });

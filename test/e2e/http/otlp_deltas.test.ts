@@ -47,7 +47,6 @@ test('totals of OTLP deltas depend neither on the receiving node nor on moves of
       '--web.enable-otlp-receiver',
       '--web.enable-lifecycle',
       '--web.enable-remote-write-receiver',
-      '--enable-feature=otlp-deltatocumulative',
     ],
   ]);
   assert.ok(first !== undefined && second !== undefined);

@@ -8,11 +8,8 @@ export interface OtlpRules extends LabelRules {
   readonly keepIdentifyingAttributes: boolean;
   /** Histograms become native ones with custom buckets. */
   readonly convertToNhcb: boolean;
-  /**
-   * What becomes of delta metrics: `totals` (otlp-deltatocumulative), `native` (otlp-native-delta-ingestion), or they are
-   * dropped for the given reason.
-   */
-  readonly deltas: 'totals' | 'native' | { readonly refusal: string };
+  /** Delta metrics are added up to `totals`, or stored as they are (otlp-native-delta-ingestion). */
+  readonly deltas: 'totals' | 'native';
   /** A cumulative point is preceded by a zero at its start time (created-timestamp-zero-ingestion). */
   readonly zeroSamples?: boolean;
   readonly typeAndUnitLabels?: boolean;
@@ -35,7 +32,7 @@ export interface Family {
 
 export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
   const { kind, temporality, description: help, unit } = metric;
-  const isSummed = temporality === Temporality.Delta && rules.deltas === 'totals';
+  const isSummed = temporality === Temporality.Delta && rules.deltas !== 'native';
   const isDelta = temporality === Temporality.Delta && !isSummed;
   // Prometheus has no type for deltas.
   const metadata = {
@@ -46,7 +43,7 @@ export function familyOf(metric: OtlpMetric, rules: OtlpRules): Family {
   };
   const startsAtZero =
     rules.zeroSamples === true && kind !== 'gauge' && temporality === Temporality.Cumulative;
-  return { kind, metadata, refusal: refusalOf(metric, rules), isSummed, isDelta, startsAtZero };
+  return { kind, metadata, refusal: refusalOf(metric), isSummed, isDelta, startsAtZero };
 }
 
 function typeOf({ kind, isMonotonic }: OtlpMetric): string {
@@ -54,11 +51,8 @@ function typeOf({ kind, isMonotonic }: OtlpMetric): string {
   return kind === 'exponentialHistogram' ? 'histogram' : (kind ?? 'unknown');
 }
 
-/** Cumulative metrics are always accepted, delta metrics only with a feature flag. */
-function refusalOf({ name, kind, temporality }: OtlpMetric, { deltas }: OtlpRules): string | undefined {
+function refusalOf({ name, kind, temporality }: OtlpMetric): string | undefined {
   if (kind === undefined) return `metric ${JSON.stringify(name)} has an unsupported type`;
-  if (temporality === Temporality.Cumulative) return undefined;
-  const reason = `invalid temporality and type combination for metric ${JSON.stringify(name)}`;
-  if (temporality !== Temporality.Delta) return reason;
-  return typeof deltas === 'string' ? undefined : `${reason}: ${deltas.refusal}`;
+  if (temporality === Temporality.Cumulative || temporality === Temporality.Delta) return undefined;
+  return `invalid temporality and type combination for metric ${JSON.stringify(name)}`;
 }

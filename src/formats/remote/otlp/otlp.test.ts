@@ -241,16 +241,22 @@ test('summaries become quantiles; a point without a value ends its series', () =
   ]);
 });
 
-test('delta temporality is left out unless it is wanted, and the rest is kept', () => {
+test('a sum without a temporality is left out, and native deltas have no type', () => {
   const delta = {
     name: 'd',
     sum: { dataPoints: [{ timeUnixNano, asInt: '-3' }], aggregationTemporality: 1 },
   };
   const given = request([delta, gauge('m'), { name: 'unknown' }]);
-  const { batch, dropped } = translate(given);
+  const { batch, dropped } = translate(
+    request([
+      { ...delta, sum: { ...delta.sum, aggregationTemporality: 0 } },
+      gauge('m'),
+      { name: 'unknown' },
+    ]),
+  );
   assert.deepEqual(rowsOf(batch), ['m 1.5 1700000000123']);
   assert.equal(dropped?.points, 2);
-  assert.match(dropped?.reason ?? '', /invalid temporality and type combination for metric "d": off$/);
+  assert.match(dropped?.reason ?? '', /invalid temporality and type combination for metric "d"$/);
   const taken = translate(given, { deltas: 'native' });
   assert.deepEqual(rowsOf(taken.batch), ['d -3 1700000000123', 'm 1.5 1700000000123']);
   assert.equal(taken.batch.metadata?.[0]?.type, 'unknown');

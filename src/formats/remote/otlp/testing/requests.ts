@@ -18,7 +18,7 @@ export const usualRules: OtlpRules = {
   promoteScope: false,
   keepIdentifyingAttributes: false,
   convertToNhcb: false,
-  deltas: { refusal: 'off' },
+  deltas: 'totals',
 };
 
 /** A copy that can be compared. */
@@ -52,7 +52,7 @@ export class RandomOtlp {
       promoteScope: flag(),
       keepIdentifyingAttributes: flag(),
       convertToNhcb: flag(),
-      deltas: this.#one<OtlpRules['deltas']>('totals', 'native', { refusal: 'off' }),
+      deltas: this.#one<OtlpRules['deltas']>('totals', 'native'),
     };
   }
 
