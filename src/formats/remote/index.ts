@@ -27,4 +27,4 @@ export * from './settings.ts';
 export { uncompressWrite } from './snappy.ts';
 export type { DecodedRemoteWrite, Relabeled } from './write_assembly.ts';
 export { writeHistogramRow as writeRemoteHistogram } from './write_histogram.ts';
-export { admission, mayChangeLabel, mayMergeSeries, type WriteRules } from './write_rules.ts';
+export { admission, mayChangeLabel, mayMergeSeries, setLabelsOf, type WriteRules } from './write_rules.ts';

@@ -16,6 +16,10 @@ export interface WriteRules {
   readonly scope?: SeriesScope | undefined;
   /** The label to set on every series, replacing any value that was sent. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
+  /** Further labels to set in that way. */
+  readonly extraLabels?: readonly (readonly [name: string, value: string])[] | undefined;
+  /** Other nodes may not understand these rules, so the node that receives a request decodes all of it. */
+  readonly staysAtEntry?: boolean;
   /** The policy's tenant label, which relabeling must not remove from a series that came with it. */
   readonly tenantLabel?: string | undefined;
   /** The scope that the sender's metadata is stored under. Absent: it is shared. */
@@ -30,6 +34,10 @@ export interface WriteRules {
 
 /** The labels to store a series under, the reason to refuse it, or false to drop it without an error. */
 export type Admit = (labels: Labels) => Labels | string | false;
+
+/** The labels that every series of the sender gets. */
+export const setLabelsOf = ({ tenant, extraLabels }: WriteRules): ReadonlyMap<string, string> =>
+  new Map([...(extraLabels ?? []), ...(tenant ? [[tenant.label, tenant.value] as const] : [])]);
 
 const isFilter = ({ action }: RelabelConfig): boolean =>
   ['keep', 'drop', 'keepequal', 'dropequal'].includes(action);
@@ -48,28 +56,24 @@ export function mayChangeLabel({ relabeling = [] }: WriteRules, name: string): b
 }
 
 /** Undefined if the rules change nothing. */
-export function admission({
-  scope,
-  tenant,
-  tenantLabel,
-  replicaLabel,
-  relabeling,
-}: WriteRules): Admit | undefined {
-  if ((scope ?? tenant ?? replicaLabel ?? relabeling) === undefined) return undefined;
+export function admission(rules: WriteRules): Admit | undefined {
+  const { scope, tenant, tenantLabel, replicaLabel, relabeling } = rules;
+  const setLabels = setLabelsOf(rules);
+  if (setLabels.size === 0 && (scope ?? replicaLabel ?? relabeling) === undefined) return undefined;
   const relabeler = relabeling && new Relabeler(relabeling);
   const isInScope = scope && scopeTest(scope);
   const refusal = `the series is outside your selectors ${scopeText(scope ?? [])}${mayMergeSeries({ relabeling }) ? ' after write_relabel_configs' : ''}`;
   return (sent) => {
     const builder = new LabelsBuilder(sent);
-    if (tenant !== undefined) builder.set(tenant.label, tenant.value);
+    for (const [name, value] of setLabels) builder.set(name, value);
     if (relabeler !== undefined) {
       if (!relabeler.apply(builder)) return false;
       if (builder.get(metricNameLabel) === '')
         return "the policy's write_relabel_configs removed the metric name";
-      // Relabeling can read the tenant, but cannot move a series out of it.
-      if (tenant !== undefined) builder.set(tenant.label, tenant.value);
-      else if (tenantLabel !== undefined)
+      // Relabeling can read the tenant and the extra labels, but cannot move a series out of them.
+      if (tenant === undefined && tenantLabel !== undefined)
         builder.set(tenantLabel, builder.get(tenantLabel) || sent.get(tenantLabel));
+      for (const [name, value] of setLabels) builder.set(name, value);
     }
     // Relabeling can supply the replica label. If it drops the label, the senders must still be told apart.
     if (replicaLabel !== undefined)

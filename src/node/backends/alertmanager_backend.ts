@@ -37,8 +37,6 @@ export interface AlertmanagerBackendDeps {
   /** Undefined while the node starts. */
   readonly services: () => AlertmanagerParts | undefined;
   readonly config: () => (AlertmanagerConfig & { readonly shownYaml: string }) | undefined;
-  /** Default true. */
-  readonly partialResponse?: boolean;
   readonly clusterName: string;
   readonly clock: Clock;
   readonly startedAtMs: number;
@@ -53,10 +51,6 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
 
   constructor(deps: AlertmanagerBackendDeps) {
     this.#deps = deps;
-  }
-
-  get partialResponse(): boolean {
-    return this.#deps.partialResponse !== false;
   }
 
   get #parts(): AlertmanagerParts {

@@ -1,7 +1,7 @@
 /** What the Pushgateway's HTTP API needs from the node. */
 
 import { Counter, Gauge } from '../../lib/base/index.ts';
-import { isWithinScope, Matcher, MatchType, scopeText } from '../../lib/model/index.ts';
+import { escapeName, isWithinScope, Matcher, MatchType, scopeText } from '../../lib/model/index.ts';
 import { ApiError, type Permit, type PushgatewayApiOptions } from '../../server/api/index.ts';
 import { isPushgatewayEnabled } from '../flags/pushgateway_flags.ts';
 import type { NodeApi } from '../routes/node_api.ts';
@@ -47,16 +47,25 @@ export function pushgatewayBackend(node: NodeApi): PushgatewayApiOptions | undef
 }
 
 /** Grouping labels override those of the pushed series, so they alone decide whether a group is in the scope. */
-async function permittedPath(given: string, { scope, tenant }: Permit): Promise<string> {
-  if (scope === undefined && tenant === undefined) return given;
+async function permittedPath(given: string, { scope, tenant, extraLabels = [] }: Permit): Promise<string> {
+  if (scope === undefined && tenant === undefined && extraLabels.length === 0) return given;
   const { parseGroupingKey } = await import('../../services/pushgateway/index.ts');
-  const path =
-    tenant === undefined
-      ? given
-      : `${given.replace(/^([^/]*\/[^/]*)\/$/, '$1')}/${tenant.label}/${tenant.value}`;
-  const matchers = parseGroupingKey(path).map(([name, value]) =>
-    Matcher.create(MatchType.Equal, name, value),
-  );
+  const added = [
+    ...extraLabels.map(
+      ([name, value]) =>
+        `/${escapeName(name, 'values')}@base64/${Buffer.from(value).toString('base64url') || '='}`,
+    ),
+    ...(tenant ? [`/${tenant.label}/${tenant.value}`] : []),
+  ].join('');
+  const path = added === '' ? given : given.replace(/^([^/]*\/[^/]*)\/$/, '$1') + added;
+  const key = new Map(parseGroupingKey(path));
+  // The job of the path cannot be overridden.
+  const [name, value] = extraLabels.find(([name, value]) => (key.get(name) ?? '') !== value) ?? [];
+  if (name !== undefined)
+    throw new ApiError('bad_data', `the grouping key must have the extra_label ${name}=${value}`, {
+      status: 403,
+    });
+  const matchers = Array.from(key, ([name, value]) => Matcher.create(MatchType.Equal, name, value));
   if (scope === undefined || isWithinScope(matchers, scope)) return path;
   const message = `the grouping key must have the labels of one of your selectors: ${scopeText(scope)}`;
   throw new ApiError('bad_data', message, { status: 403 });

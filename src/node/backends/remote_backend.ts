@@ -82,6 +82,8 @@ export interface RemoteBackendDeps {
   readonly policy?: <Name extends keyof Policy>(section: Name) => Policy[Name] | undefined;
   /** Why no write may be acknowledged now, if so. */
   readonly minorityRefusal?: () => string | undefined;
+  /** Whether every member runs 0.11 or later. */
+  readonly isUpgraded?: () => boolean;
   readonly onUse?: (permit: Permit, counts: CallerCounts) => void;
   readonly readObserver?: EntranceObserver;
   readonly onRefusal?: OnRefusal;
@@ -169,7 +171,7 @@ export class NodeRemoteBackend implements RemoteBackend {
   ): Promise<WriteResponse> {
     return this.#admitted({ permit, sender, bytes: otlpSize(body), signal }, (worker) => {
       const rules = {
-        ...otlpRules(this.#config().otlp, this.#deltaRule()),
+        ...otlpRules(this.#config().otlp, sumsDeltas(this.#deps.features) ? 'totals' : 'native'),
         ...this.#features,
         lookbackMs: this.#deps.limits.lookbackMs,
       };
@@ -178,11 +180,12 @@ export class NodeRemoteBackend implements RemoteBackend {
     });
   }
 
-  #writeRules({ scope, tenant, consumer }: Permit): WriteRules {
+  #writeRules({ scope, tenant, consumer, extraLabels }: Permit): WriteRules {
     const relabeling = this.#deps.policy?.('writeRelabelConfigs');
     return {
       scope,
       tenant,
+      ...(extraLabels && { extraLabels, staysAtEntry: this.#deps.isUpgraded?.() === false }),
       // Only relabeling needs it, and a node that has just started does not know it yet.
       tenantLabel: relabeling && this.#deps.policy?.('tenants')?.label,
       consumer,
@@ -318,14 +321,6 @@ export class NodeRemoteBackend implements RemoteBackend {
       this.#federationErrors.inc();
       return { status: 503, message: errorText(error) };
     }
-  }
-
-  #deltaRule(): OtlpRules['deltas'] {
-    const { features } = this.#deps;
-    if (features.includes('otlp-native-delta-ingestion')) return 'native';
-    if (!sumsDeltas(features))
-      return { refusal: 'delta metrics need --enable-feature=otlp-deltatocumulative' };
-    return 'totals';
   }
 
   /** Throws CodedError `unavailable` while the node starts. */

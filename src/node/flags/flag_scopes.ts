@@ -28,6 +28,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   webExternalUrl: 'node',
   webRoutePrefix: 'node',
   webCorsOrigin: 'node',
+  webAllowedHosts: 'node',
   webEnableDashboardsApi: 'cluster',
   webDashboardsPath: 'node',
   webDashboardsHome: 'node',

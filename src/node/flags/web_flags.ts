@@ -36,6 +36,8 @@ export interface WebFlags {
   readonly webRoutePrefix: string;
   /** A pattern for the whole origin of pages that may read the API. */
   readonly webCorsOrigin: string;
+  /** Empty: every `Host` is served. */
+  readonly webAllowedHosts: readonly string[];
   readonly webEnableDashboardsApi: boolean;
   /** Empty: only the built-in dashboards. */
   readonly webDashboardsPath: string;
@@ -159,10 +161,22 @@ export const webFlags: FlagsOf<WebFlags> = {
   webCorsOrigin: {
     name: 'web.cors.origin',
     group: 'Web',
-    help: 'Fully anchored regular expression for the origins of web pages that may read the Prometheus API. If it is given, they may also make changes through the Alertmanager API.',
+    help: 'Fully anchored regular expression for the origins of web pages that may read the APIs. If it is given, they may also make changes through the Alertmanager API.',
     value: 'regex',
     initial: '.*',
     parse: pattern,
+  },
+  webAllowedHosts: {
+    name: 'web.allowed-host',
+    group: 'Web',
+    help: 'A host name that requests may use, besides IP addresses, localhost and that of the external URL. Repeatable. If none is given, all are allowed.',
+    value: 'name',
+    initial: [],
+    parse(text) {
+      if (!/^[\w.-]+$/.test(text)) throw new Error('must be a host name, without a scheme, port or wildcard');
+      return [text];
+    },
+    repeatable: true,
   },
   webEnableDashboardsApi: {
     name: 'web.enable-dashboards-api',

@@ -1,9 +1,16 @@
 /** The node's HTTP listeners and the routes mounted on them. */
+import type { AddressInfo } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { LoadedAlertmanagerConfig } from '../../alerts/alertmanager/index.ts';
 import { pause, refusalReporter } from '../../lib/base/index.ts';
 import { AnchoredRegex, type Labels, type SeriesScope } from '../../lib/model/index.ts';
-import { type AccessControl, accessRoutes, controlAccess } from '../../server/access/index.ts';
+import {
+  type AccessControl,
+  accessRoutes,
+  applyExtraLabels,
+  controlAccess,
+  guardSecondPath,
+} from '../../server/access/index.ts';
 import {
   admitRequests,
   alertmanagerApi,
@@ -13,9 +20,11 @@ import {
   prometheusApi,
   pushgatewayApi,
   refuseCrossOriginChanges,
+  refuseUnknownHosts,
 } from '../../server/api/index.ts';
 import {
   type HttpListener,
+  hostAndPort,
   listen,
   registerUi,
   routePrefix,
@@ -64,11 +73,18 @@ export class HttpServer {
   readonly #pushgateway: PushgatewayApiOptions | undefined;
   readonly #control: AccessControl;
   readonly #listeners: HttpListener[] = [];
+  /** Undefined for the default of --web.cors.origin, which lets every origin read and none make changes. */
+  readonly #givenOrigins: AnchoredRegex | undefined;
+  /** The host of --alertmanager.listen-address, as an IP address once it is bound. */
+  #alertmanagerHost: string;
 
   constructor(node: NodeApi, web: WebSettings, control: AccessControl) {
     this.#control = control;
     this.#node = node;
     this.#web = web;
+    const { givenNames, webCorsOrigin, alertmanagerListenAddress } = node.flags;
+    this.#givenOrigins = givenNames.has('web.cors.origin') ? AnchoredRegex.compile(webCorsOrigin) : undefined;
+    this.#alertmanagerHost = hostAndPort(alertmanagerListenAddress).host;
     web.passwords.onRefusal = refusalReporter(node);
     this.#prometheus = new NodeBackend(node, remoteBackend(node));
     this.#pushgateway = pushgatewayBackend(node);
@@ -115,7 +131,12 @@ export class HttpServer {
     const { flags, log } = this.#node;
     const [flag, address] = ['alertmanager.listen-address', flags.alertmanagerListenAddress];
     try {
-      await this.#listen(flag, address, (app) => this.#mountAlertmanager(app, ''));
+      await this.#listen(flag, address, (app) => {
+        app.server.once('listening', () => {
+          this.#alertmanagerHost = (app.server.address() as AddressInfo).address;
+        });
+        return this.#mountAlertmanager(app, '');
+      });
     } catch (error) {
       const isTaken = ((error as Error).cause as NodeJS.ErrnoException | undefined)?.code === 'EADDRINUSE';
       if (!isTaken || flags.alertmanagerConfigFile !== '' || flags.givenNames.has(flag)) throw error;
@@ -132,16 +153,15 @@ export class HttpServer {
     mount: (app: FastifyInstance) => Promise<void>,
   ): Promise<void> {
     const { flags, clock, log } = this.#node;
-    // The flag's default, every origin, is for reading only.
-    const trusted = flags.givenNames.has('web.cors.origin')
-      ? AnchoredRegex.compile(flags.webCorsOrigin)
-      : undefined;
+    const ownHost = URL.parse(flags.webExternalUrl)?.hostname ?? [];
     const limits = { readTimeoutMs: flags.webReadTimeoutMs, connectionsMax: flags.webMaxConnections };
     const options = { flag, settings: this.#web, limits, hasAccessControl: flags.webAccessFile !== '' };
     const mountGuarded = (app: FastifyInstance): Promise<void> => {
+      if (flags.webAllowedHosts.length > 0) refuseUnknownHosts(app, flags.webAllowedHosts.concat(ownHost));
       controlAccess(app, this.#control);
+      applyExtraLabels(app);
       // After access control, so that the audit log names the user whose login a page tried to use.
-      refuseCrossOriginChanges(app, { trusted, clock, log });
+      refuseCrossOriginChanges(app, { trusted: this.#givenOrigins, clock, log });
       limitRequests(app, flags.webMaxConnections, refusalReporter(this.#node));
       admitRequests(app, this.#node.entrances, clock);
       return mount(app);
@@ -185,12 +205,11 @@ export class HttpServer {
     });
     if (prefix !== '') app.get('/', needs.nothing, (_request, reply) => reply.redirect(`.${prefix}/`));
     await this.#mountAccess(app, prefix);
-    await this.#mountAlertmanager(app, `${prefix}/alertmanager`);
-    // Grafana expects this API and a team's configuration under one base.
-    await app.register(alertmanagerApi, {
-      backend: this.#alertmanager,
-      isReady: () => this.#prometheus.ready(),
-      prefix: `${prefix}/mimir/alertmanager`,
+    await app.register(async (scope) => {
+      guardSecondPath(scope, 'alertmanager.listen-address', () => this.#alertmanagerHost);
+      await this.#mountAlertmanager(scope, `${prefix}/alertmanager`);
+      // Grafana expects this API and a team's configuration under one base.
+      await scope.register(alertmanagerApi, this.#alertmanagerOptions(`${prefix}/mimir/alertmanager`));
     });
     if (flags.webEnablePushgateway) await this.#mountPushgateway(app, `${prefix}/pushgateway`);
   }
@@ -206,17 +225,28 @@ export class HttpServer {
     if (options !== undefined) await app.register(pushgatewayApi, { ...options, prefix });
   }
 
-  async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
-    const options = {
+  /** Only the Alertmanager's own port has no prefix. */
+  #alertmanagerOptions(prefix: string) {
+    return {
       backend: this.#alertmanager,
       isReady: () => this.#prometheus.ready(),
+      corsOrigin: this.#givenOrigins,
+      // A reload covers all files, so the main port follows its own /-/reload.
+      isReloadEnabled: prefix === '' || this.#node.flags.webEnableLifecycle,
+      ...(prefix === '' ? {} : { prefix }),
+    };
+  }
+
+  async #mountAlertmanager(app: FastifyInstance, prefix: string): Promise<void> {
+    const options = {
+      ...this.#alertmanagerOptions(prefix),
       routing: {
         routingTree: (labels?: Labels, scope?: SeriesScope) => routingTree(this.#routing, labels, scope),
       },
       registerPages: (scope: FastifyInstance) => registerUi(scope, 'alertmanager'),
       metrics: () => this.#prometheus.metrics(),
     };
-    await app.register(alertmanagerApi, { ...options, ...(prefix === '' ? {} : { prefix }) });
+    await app.register(alertmanagerApi, options);
     await this.#mountAccess(app, prefix);
   }
 

@@ -15,6 +15,7 @@ export function remoteBackend(node: NodeContext & Pick<NodeApi, 'services' | 'co
     entrances: node.entrances,
     features,
     minorityRefusal: minorityWrites(node),
+    isUpgraded: () => node.services()?.cluster.members.hasVersion('0.11') === true,
     onUse: (permit, counts) => node.services()?.queries.usage.add(permit, counts),
     readObserver: overloadReporter('reads', node),
     onRefusal: refusalReporter({ clock, log, registry }),

@@ -67,6 +67,8 @@ export interface Permit {
   /** For silences: matches the request's tenants. */
   readonly tenantMatcher?: MatcherSpec | undefined;
   readonly author?: RuleAuthor;
+  /** For writes: the labels of `extra_label`, to set on every series. */
+  readonly extraLabels?: readonly (readonly [name: string, value: string])[];
   /** For writes: the label to set on every series. */
   readonly tenant?: { readonly label: string; readonly value: string } | undefined;
 }

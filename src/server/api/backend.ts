@@ -27,7 +27,7 @@ export interface QueryOptions extends Permit {
   /** Maximum number of result series; 0 or absent means all. */
   readonly limit?: number;
   readonly lookbackMs?: number;
-  /** False turns an incomplete result into an error. If absent, the server's setting applies. */
+  /** Whether an incomplete result is returned with warnings. If absent, the server's setting applies. */
   readonly partialResponse?: boolean;
   /** Includes statistics of the query, or also of each step. */
   readonly stats?: 'query' | 'all';
@@ -359,8 +359,6 @@ export interface AlertmanagerBackend {
   alertGroups(query: AlertsQuery): Promise<unknown>;
   /** Why each active alert has or has not been notified. */
   alertDelivery(query: AlertsQuery): Promise<unknown>;
-  /** Whether a copy that may be out of date is listed by default. */
-  readonly partialResponse: boolean;
   /** Resolves once this node's copy has every acknowledged change. Rejects with `unavailable` if that cannot be confirmed. */
   catchUp(copy: 'silences' | 'notifications'): Promise<void>;
   notifications(query: NotificationsQuery): Promise<unknown>;

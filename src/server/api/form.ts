@@ -18,6 +18,8 @@ export interface Form {
   readonly values: URLSearchParams;
   /** Why the first bad pair was left out. */
   readonly fault?: string;
+  /** The pairs that were left out, as they were sent. */
+  readonly malformed?: readonly string[];
   /** Go reads such a body after the query string, and any other form before it. */
   readonly isMultipart?: boolean;
 }
@@ -31,17 +33,18 @@ function faultOf(pair: string): string | undefined {
 /** Bytes that are not UTF-8 become U+FFFD. Throws ApiError when there are too many pairs, and nothing else. */
 export function parseForm(text: string): Form {
   const good: string[] = [];
+  const malformed: string[] = [];
   let fault: string | undefined;
   const pairs = text.split('&', pairsMax + 1);
   if (pairs.length > pairsMax) throw new ApiError('bad_data', `more than ${pairsMax} parameters`);
   for (const pair of pairs) {
     const pairFault = faultOf(pair);
-    if (pairFault === undefined) good.push(pair);
-    else fault ??= pairFault;
+    (pairFault === undefined ? good : malformed).push(pair);
+    fault ??= pairFault;
   }
   // The leading & keeps a question mark that belongs to the first name.
   const values = new URLSearchParams(`&${good.join('&')}`);
-  return fault === undefined ? { values } : { values, fault };
+  return fault === undefined ? { values } : { values, fault, malformed };
 }
 
 /** As in Go, an uploaded file is no parameter, and a malformed body has none. Throws ApiError when there are too many parts. */

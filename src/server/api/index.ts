@@ -59,6 +59,7 @@ export { refuseCrossOriginChanges } from './cross_origin.ts';
 export { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from './documents.ts';
 export { ApiError } from './errors.ts';
 export { parseFormBody } from './form.ts';
+export { refuseUnknownHosts } from './known_hosts.ts';
 export { parseLabelsParam } from './labels_param.ts';
 export { badParam, blaming, Params } from './params.ts';
 export { type PrometheusApiOptions, prometheusApi } from './prometheus/plugin.ts';

@@ -49,6 +49,16 @@ export class Params {
     return this.#forms.flatMap(({ values }) => values.getAll(name));
   }
 
+  /** The values in the query string and those in the body, apart. No list is empty. */
+  lists(name: string): string[][] {
+    return this.#forms.map(({ values }) => values.getAll(name)).filter(({ length }) => length > 0);
+  }
+
+  /** Whether a pair that matches, as it was sent, has been left out. */
+  hasMalformed(pattern: RegExp): boolean {
+    return this.#forms.some(({ malformed }) => malformed?.some((pair) => pattern.test(pair)));
+  }
+
   /** Milliseconds; `fallbackMs` when absent. */
   timeMs(name: string, fallbackMs: number): number {
     const text = this.text(name);

@@ -115,6 +115,63 @@ test("Karma's proxy reaches the Alertmanager API over plain HTTP, but a form thr
   );
 });
 
+test('every route that cannot be limited to some series refuses extra_label', async (context) => {
+  const listeners = await startListeners({ TORCHRING_WEB_ENABLE_ADMIN_API: 'true' });
+  context.after(listeners.close);
+  for (const route of listeners.routes.filter(isServing)) {
+    const path = `${route.url.replace(/:\w+|\*/g, 'x')}?extra_label=team=pay`;
+    const { status } = await rawHttp(listeners.portOf(route), { method: route.method, path });
+    const cannotObey = verdictOf(route)?.kind === 'refused' || route.access?.isForRules === true;
+    assert.equal(status === 403, cannotObey && route.access?.role !== 'anyone', nameOf(route));
+  }
+});
+
+test('with --web.allowed-host, every listener refuses other names', async (context) => {
+  const listeners = await startListeners({
+    TORCHRING_WEB_ALLOWED_HOST: 'Node.test',
+    TORCHRING_WEB_EXTERNAL_URL: 'https://outside.test',
+  });
+  context.after(listeners.close);
+  const known = [
+    'node.test:1',
+    'NODE.test.',
+    'outside.test',
+    'localhost:1',
+    'a.localhost',
+    '10.0.0.1:1',
+    '[::1]:1',
+  ];
+  const unknown = ['other.test:1', 'a.node.test', 'localhost.test', 'alocalhost', '127.0.0.1.test'];
+  for (const route of listeners.routes.filter(({ method, url }) => method === 'GET' && url === '/-/healthy'))
+    for (const Host of [...known, ...unknown]) {
+      const { status } = await rawHttp(listeners.portOf(route), { path: route.url, headers: { Host } });
+      assert.equal(status, known.includes(Host) ? 204 : 403, `${Host} ${nameOf(route)}`);
+    }
+});
+
+test('--web.cors.origin limits who may read each path of the Alertmanager API', async (context) => {
+  const listeners = await startListeners({ TORCHRING_WEB_CORS_ORIGIN: 'http://good\\.test' });
+  context.after(listeners.close);
+  const routes = listeners.routes.filter(
+    ({ method, url }) => method === 'GET' && url.endsWith('/api/v2/alerts'),
+  );
+  assert.equal(routes.length, 3);
+  for (const route of routes)
+    for (const method of ['GET', 'OPTIONS'])
+      for (const Origin of ['http://good.test', 'http://good.test.example']) {
+        const request = {
+          method,
+          path: route.url,
+          headers: { Origin, 'Access-Control-Request-Method': 'GET' },
+        };
+        const { headers } = await rawHttp(listeners.portOf(route), request);
+        assert.equal(
+          headers.get('access-control-allow-origin'),
+          Origin === 'http://good.test' ? Origin : undefined,
+        );
+      }
+});
+
 test('--web.cors.origin opens the Alertmanager API, and nothing else, to its origins', async (context) => {
   const { routes, assertRefused, grantedPreflights } = await browserTable(context, {
     TORCHRING_WEB_CORS_ORIGIN: 'http://other\\.test',

@@ -55,7 +55,7 @@ export async function startListeners(variables: Record<string, string> = {}): Pr
     registry: new Registry(),
   };
   subscribe('fastify.initialization', onServer);
-  const control = { access: () => undefined };
+  const control = { access: () => undefined, isClusterOpen: () => true };
   const server = new HttpServer(context as never, new WebSettings('', silentLogger), control as never);
   await server.start();
   unsubscribe('fastify.initialization', onServer);

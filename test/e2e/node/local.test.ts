@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { bindProblem } from '../../../src/cli/commands/local/ports.ts';
 import { freePortRange } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { rawHttp } from '../../../src/server/api/testing/raw_http.ts';
 import { Child } from '../../harness/child.ts';
 
 const program = fileURLToPath(new URL('../../../bin/torchring', import.meta.url));
@@ -65,6 +66,15 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
         );
         return (await response.text()).includes('"job":"node"') || undefined;
       });
+      for (const port of [basePort, basePort + 3, basePort + 100]) {
+        const statusFor = async (Host: string) =>
+          (await rawHttp(port, { path: '/-/healthy', headers: { Host } })).status;
+        await until(
+          'the node listens',
+          async () => (await statusFor(`localhost:${port}`)) === 200 || undefined,
+        );
+        assert.equal(await statusFor(`foreign.test:${port}`), 403);
+      }
       if (signal === 'SIGTERM') await assertDemonstration();
       if (signal === 'SIGTERM') assert.equal(await local.stop(), 0);
       else await local.kill();

@@ -70,12 +70,11 @@ test('pages of other origins', { skip: withoutBrowser }, async (context) => {
     assert.equal(expired.status, 200);
   };
 
-  await context.test('a foreign page reads, but changes nothing, and the log names it', async () => {
+  await context.test('a foreign page reads and changes nothing, and the log names it', async () => {
     await page.goto(`http://foreign.test:${proxyPort}/page`);
     for (const base of [direct, proxied]) {
       const url = `${base}${api}/silences`;
-      // The read comes first, because the browser may reuse its preflight.
-      assert.equal((await send(url, { headers })).status, 200);
+      for (const init of [{}, { headers }]) assert.equal((await send(url, init)).status, 0);
       assert.equal((await send(url, { method: 'POST', headers, body })).status, 0);
       await send(`${base}/-/quit`, { method: 'POST', mode: 'no-cors' });
     }

@@ -1,6 +1,6 @@
 /** Where the nodes of a local cluster listen and keep their data: everything follows from the base port and the folder. */
 
-import { availableParallelism } from 'node:os';
+import { availableParallelism, hostname } from 'node:os';
 import { join } from 'node:path';
 import { cgroupCores } from '../../../../bin/cgroup_limits.mjs';
 import { defaultWorkers } from '../../../../bin/launcher.mjs';
@@ -101,6 +101,13 @@ function workersFlag(options: LocalOptions, nodes: number): string[] {
   return [`--workers=${Math.min(workersMax, defaultWorkers(nodes, cores))}`];
 }
 
+/** Docker Desktop's containers, such as Grafana, reach loopback under its name. A flag would override the user's variable. */
+function hostFlags(): string[] {
+  if (process.env[environmentName('web.allowed-host')]) return [];
+  const names = [hostname(), 'host.docker.internal'].filter((name) => /^[\w.-]+$/.test(name));
+  return names.map((name) => `--web.allowed-host=${name}`);
+}
+
 /** The arguments of `torchring` that start one of them. */
 export function nodeArguments(node: LocalNode, all: readonly LocalNode[], options: LocalOptions): string[] {
   const configFile = options.configFile ?? join(options.dataPath, 'prometheus.yml');
@@ -120,6 +127,7 @@ export function nodeArguments(node: LocalNode, all: readonly LocalNode[], option
     `--cluster.listen-address=127.0.0.1:${node.grpcPort}`,
     `--cluster.expect=${all.length}`,
     ...all.filter((other) => other !== node).map((other) => `--cluster.join=127.0.0.1:${other.grpcPort}`),
+    ...hostFlags(),
     '--memory.shared',
     ...workersFlag(options, all.length),
     '--web.enable-lifecycle',

@@ -111,9 +111,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   const catchUp = async (reply: FastifyReply, copy: 'silences' | 'notifications'): Promise<void> => {
     const params = Params.of(reply.request);
     const isAsked = params.text('partial_response') !== undefined;
-    const allowsPartial = isAsked
-      ? params.flag('partial_response')
-      : all.partialResponse && !permitOf(reply.request).refusesPartial;
+    const allowsPartial = isAsked ? params.flag('partial_response') : !permitOf(reply.request).refusesPartial;
     await all.catchUp(copy).catch((error: unknown) => {
       if (!allowsPartial || !(error instanceof CodedError) || error.code !== 'unavailable') throw error;
       reply.header('warning', `110 - ${JSON.stringify(error.message)}`);

@@ -15,7 +15,7 @@ import { ApiError } from '../errors.ts';
 
 export type PermittedAlertmanager = Omit<
   AlertmanagerBackend,
-  'receivers' | 'receiversWithin' | 'reload' | 'catchUp' | 'partialResponse'
+  'receivers' | 'receiversWithin' | 'reload' | 'catchUp'
 >;
 
 interface Alert {

@@ -288,18 +288,16 @@ test('/metrics is served if the server was given metrics', async () => {
 
 test('possibly outdated silences and notifications have a Warning header, or fail without partial responses', async () => {
   const catchUp = (copy: string) => Promise.reject(new CodedError('unavailable', copy));
-  const server = await alertmanagerServer({ catchUp, partialResponse: false });
-  const lenient = await alertmanagerServer({ catchUp });
-  for (const one of [server, lenient]) await post(one, '/api/v2/silences', JSON.stringify(silence));
+  const server = await alertmanagerServer({ catchUp });
+  await post(server, '/api/v2/silences', JSON.stringify(silence));
   for (const [path, copy] of [
     ['silences', 'silences'],
     [`silence/${silenceId}`, 'silences'],
     ['notifications', 'notifications'],
   ]) {
-    const { statusCode, headers } = await lenient.app.inject(`/api/v2/${path}`);
+    const { statusCode, headers } = await server.app.inject(`/api/v2/${path}`);
     assert.deepEqual([statusCode, headers['warning']], [200, `110 - "${copy}"`]);
-    assert.match(await ask(lenient, 'GET', `/api/v2/${path}?partial_response=false`), /^503 /);
-    assert.equal(await ask(server, 'GET', `/api/v2/${path}`), `503 "${copy}"\n`);
+    assert.equal(await ask(server, 'GET', `/api/v2/${path}?partial_response=false`), `503 "${copy}"\n`);
     assert.match(await ask(server, 'GET', `/api/v2/${path}?partial_response=true`), /^200 /);
     assert.match(
       await ask(server, 'GET', `/api/v2/${path}?partial_response=maybe`),

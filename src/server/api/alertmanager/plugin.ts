@@ -25,6 +25,10 @@ const bodyBytesMax = 32 * 1024 * 1024;
 export interface AlertmanagerApiOptions {
   readonly backend: AlertmanagerBackend;
   readonly isReady: () => boolean;
+  /** The origins that may read, if not all. */
+  readonly corsOrigin?: { test(origin: string): boolean } | undefined;
+  /** Default true. */
+  readonly isReloadEnabled?: boolean;
   readonly routing?: RoutingBackend;
   /** Adds `/` and the other pages of the web UI. */
   readonly registerPages?: (app: FastifyInstance) => void;
@@ -35,23 +39,26 @@ export interface AlertmanagerApiOptions {
 const preflightMethods: ReadonlySet<string> = new Set(['GET', 'HEAD', 'POST', 'DELETE']);
 
 /**
- * Every origin may read, without the user's login. A preflight is answered before routing looks at the method; that of
+ * The allowed origins may read, without the user's login. A preflight is answered before routing looks at the method; that of
  * a change gets here only from an origin that `refuseCrossOriginChanges` trusts.
  */
-async function allowEveryOrigin(
+async function allowOrigins(
   request: FastifyRequest,
   reply: FastifyReply,
+  { corsOrigin }: AlertmanagerApiOptions,
 ): Promise<FastifyReply | undefined> {
   const { origin, 'access-control-request-method': asked } = request.headers;
+  const isAllowed = origin !== undefined && (corsOrigin?.test(origin) ?? true);
+  const allowed = { 'access-control-allow-origin': corsOrigin ? origin : '*' };
   reply.headers({ 'cache-control': 'no-store', vary: 'Origin' });
   if (request.method !== 'OPTIONS' || asked === undefined) {
-    if (origin !== undefined) reply.header('access-control-allow-origin', '*');
+    if (isAllowed) reply.headers(allowed);
     return undefined;
   }
   reply.removeHeader('cache-control');
   reply.header('vary', 'Origin, Access-Control-Request-Method, Access-Control-Request-Headers');
-  if (origin !== undefined && preflightMethods.has(asked)) {
-    reply.headers({ 'access-control-allow-origin': '*', 'access-control-allow-methods': asked });
+  if (isAllowed && preflightMethods.has(asked)) {
+    reply.headers({ ...allowed, 'access-control-allow-methods': asked });
     // A browser would reuse the headers that it was granted for a GET for a POST.
     reply.header('access-control-max-age', '0');
     const { 'access-control-request-headers': headers } = request.headers;
@@ -81,7 +88,7 @@ function refusal(app: FastifyInstance): Refusal {
 
 function registerManagement(
   app: FastifyInstance,
-  { backend, isReady, metrics }: AlertmanagerApiOptions,
+  { backend, isReady, metrics, isReloadEnabled = true }: AlertmanagerApiOptions,
 ): void {
   for (const url of ['/-/healthy', '/-/ready']) {
     app.route({
@@ -95,6 +102,7 @@ function registerManagement(
     });
   }
   app.post('/-/reload', needs.admin('reload'), async (_request, reply) => {
+    if (!isReloadEnabled) return plainError(reply, 403, 'Lifecycle API is not enabled.');
     try {
       await backend.reload();
       return reply.send();
@@ -133,7 +141,7 @@ export const alertmanagerApi: FastifyPluginAsync<AlertmanagerApiOptions> = async
   });
   // Here and not below, so that it runs for refused methods and unknown paths of the API too.
   app.addHook('onRequest', async (request, reply) =>
-    isApiPath(pathOf(app, request)) ? allowEveryOrigin(request, reply) : undefined,
+    isApiPath(pathOf(app, request)) ? allowOrigins(request, reply, options) : undefined,
   );
   const refuseTheRest = refuseOtherMethods(app, refusal(app));
   registerManagement(app, options);

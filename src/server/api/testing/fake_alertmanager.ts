@@ -57,7 +57,6 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
       return posted.map(alertView);
     },
     alertDelivery: async () => [],
-    partialResponse: true,
     catchUp: async () => {},
     notifications: async () => [],
     alertGroups: async (query) => {

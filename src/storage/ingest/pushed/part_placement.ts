@@ -32,7 +32,10 @@ export interface Destination {
  * collision.
  */
 export const canPlaceAsSent = (sender: WriteRules): boolean =>
-  !mayChangeLabel(sender, 'job') && !mayChangeLabel(sender, 'instance');
+  sender.staysAtEntry !== true && !mayChange(sender, 'job') && !mayChange(sender, 'instance');
+
+const mayChange = (sender: WriteRules, name: string): boolean =>
+  mayChangeLabel(sender, name) || sender.extraLabels?.some(([extra]) => extra === name) === true;
 
 export class PartPlacement implements PartChoice {
   /** The destination of each part, by the part's index. The part that stays on this worker has no entry. */

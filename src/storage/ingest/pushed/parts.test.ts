@@ -94,6 +94,11 @@ const someRules = fc.record(
     protocol: fc.constantFrom(1, 2),
     zeroSamples: fc.boolean(),
     tenant: fc.constant({ label: 'tenant', value: 'shop' }),
+    extraLabels: fc.subarray([
+      ['pod', 'extra'],
+      ['team', 'pay'],
+      ['zone', ''],
+    ] as [string, string][]),
     replicaLabel: fc.constant('replica'),
   },
   { requiredKeys: ['protocol', 'zeroSamples'] },

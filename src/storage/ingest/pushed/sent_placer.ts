@@ -3,7 +3,13 @@
  * `placementKey`, but builds that key from the request's bytes, so that it allocates no strings.
  */
 import type { ShardTable } from '../../../cluster/index.ts';
-import { type SentLabel, type SentLabels, SentText, type WriteRules } from '../../../formats/remote/index.ts';
+import {
+  type SentLabel,
+  type SentLabels,
+  SentText,
+  setLabelsOf,
+  type WriteRules,
+} from '../../../formats/remote/index.ts';
 import { hashMod, metadataLabels, xxHash64View } from '../../../lib/model/index.ts';
 
 /**
@@ -17,7 +23,7 @@ const metadataNames = Array.from(metadataLabels, SentText.of);
 
 interface SpreadLabel {
   readonly name: SentText;
-  /** The value to use in place of the one that was sent: the tenant for the tenant label, and '' for the replica label. */
+  /** The value to use in place of the one that was sent: that of a label which the sender's rules set, and '' for the replica label. */
   readonly value: SentText | undefined;
 }
 
@@ -29,8 +35,9 @@ export class SentPlacer {
    * that choose the shard in addition to `job` and `instance`.
    */
   readonly #spreadBy: readonly (readonly SpreadLabel[])[];
-  readonly #tenant: SentLabel | undefined;
-  /** The names of the tenant label and the replica label, whose values are not stored as they were sent. */
+  /** The tenant label and the extra labels, as far as they are part of a key. */
+  readonly #added: readonly SentLabel[];
+  /** The names of the tenant label, the extra labels and the replica label, whose values are not stored as they were sent. */
   readonly #replaced: readonly SentText[];
   /** The labels of the current key, sorted by name. The array is reused for every series. */
   readonly #sorted: SentLabel[] = [];
@@ -43,17 +50,23 @@ export class SentPlacer {
   /** How many bytes at the start of the key buffer hold the last target's job and instance. */
   #targetLength = 0;
 
-  constructor({ shards, placement }: ShardTable, { tenant, replicaLabel }: WriteRules) {
+  constructor({ shards, placement }: ShardTable, rules: WriteRules) {
+    const values = new Map(setLabelsOf(rules));
+    if (rules.replicaLabel !== undefined) values.set(rules.replicaLabel, '');
     const jobs = placement?.jobs.filter(({ labels }) => labels.length > 0) ?? [];
     const spreadLabel = (name: string): SpreadLabel => {
-      const value = name === tenant?.label ? tenant.value : name === replicaLabel ? '' : undefined;
+      const value = values.get(name);
       return { name: SentText.of(name), value: value === undefined ? undefined : SentText.of(value) };
     };
     this.#shards = shards.length;
     this.#spreadJobs = jobs.map(({ job }) => SentText.of(job));
     this.#spreadBy = jobs.map(({ labels }) => labels.map(spreadLabel));
-    this.#tenant = tenant && { name: SentText.of(tenant.label), value: SentText.of(tenant.value) };
-    this.#replaced = [tenant?.label, replicaLabel].filter((name) => name !== undefined).map(SentText.of);
+    const labels = Array.from(values, ([name, value]) => ({
+      name: SentText.of(name),
+      value: SentText.of(value),
+    }));
+    this.#added = labels.filter(isInKey);
+    this.#replaced = labels.map(({ name }) => name);
   }
 
   /**
@@ -97,7 +110,7 @@ export class SentPlacer {
       const label = labels.at(at);
       if (isInKey(label) && indexOf(this.#replaced, label.name) < 0) this.#insert(label, sorted++);
     }
-    if (this.#tenant !== undefined && isInKey(this.#tenant)) this.#insert(this.#tenant, sorted++);
+    for (let at = 0; at < this.#added.length; at++) this.#insert(this.#added[at] as SentLabel, sorted++);
     this.forgetTarget();
     let length = 0;
     for (let at = 0; at < sorted; at++) {
