@@ -43,6 +43,7 @@ export interface ClusterFlags {
   readonly clusterMinorityWrites: 'refuse' | 'accept';
   readonly clusterOnQuorumLoss: 'notify' | 'hold';
   readonly clusterSecretFile: string;
+  readonly clusterPreviousSecretFile: string;
   readonly clusterInsecure: boolean;
   readonly clusterTlsCertFile: string;
   readonly clusterTlsKeyFile: string;
@@ -215,6 +216,15 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
     name: 'cluster.secret-file',
     group: 'Cluster',
     help: 'File with the secret that nodes use to authenticate each other.',
+    value: 'path',
+    initial: '',
+    parse: identity,
+    isFile: true,
+  },
+  clusterPreviousSecretFile: {
+    name: 'cluster.previous-secret-file',
+    group: 'Cluster',
+    help: 'File with the former secret, which is also accepted while the nodes restart with a new one.',
     value: 'path',
     initial: '',
     parse: identity,

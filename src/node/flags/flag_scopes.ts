@@ -106,6 +106,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   clusterMinorityWrites: 'cluster',
   clusterOnQuorumLoss: 'cluster',
   clusterSecretFile: 'checked',
+  clusterPreviousSecretFile: 'node',
   clusterInsecure: 'node',
   clusterTlsCertFile: 'node',
   clusterTlsKeyFile: 'node',

@@ -15,6 +15,8 @@ test('a secret is a line of a file, and an empty one is none', (context) => {
   const file = join(folder, 'secret');
   writeFileSync(file, 'sesame\n');
   assert.equal(readSecret(file), 'sesame');
+  const previous = { ...noFlags, clusterPreviousSecretFile: file };
+  assert.equal(readSecrets(previous, { TORCHRING_CLUSTER_SECRET: 'new' }).previousSecret, 'sesame');
   writeFileSync(file, '\n');
   assert.throws(() => readSecret(file), /secret is empty/);
   assert.equal(readSecret('', {}), '');

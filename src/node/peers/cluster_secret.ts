@@ -7,9 +7,7 @@ import type { ClusterFlags } from '../flags/cluster_flags.ts';
 const secretVariable = 'TORCHRING_CLUSTER_SECRET';
 const previousVariable = 'TORCHRING_CLUSTER_PREVIOUS_SECRET';
 
-type SecretFlags = Pick<ClusterFlags, 'clusterSecretFile' | 'clusterInsecure'> & {
-  readonly clusterPreviousSecretFile?: string;
-};
+type SecretFlags = Pick<ClusterFlags, 'clusterSecretFile' | 'clusterPreviousSecretFile' | 'clusterInsecure'>;
 
 /**
  * Reads each from its file or else its variable. The secret of a cluster without one is empty. Throws
@@ -17,7 +15,7 @@ type SecretFlags = Pick<ClusterFlags, 'clusterSecretFile' | 'clusterInsecure'> &
  * one is how a cluster gets its first secret.
  */
 export function readSecrets(
-  { clusterSecretFile: file, clusterPreviousSecretFile: previousFile = '', clusterInsecure }: SecretFlags,
+  { clusterSecretFile: file, clusterPreviousSecretFile: previousFile, clusterInsecure }: SecretFlags,
   environment: NodeJS.ProcessEnv = process.env,
 ): Pick<ClusterIdentity, 'secret' | 'previousSecret'> {
   const read = (path: string, variable: string): string | undefined =>
