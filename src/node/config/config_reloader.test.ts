@@ -170,6 +170,19 @@ test('a file that has become empty is reloaded only on request', async () => {
   world.reloader.stop();
 });
 
+test('a rule file that is named and has gone is reloaded only on request, unlike one that matched a pattern', async () => {
+  const world = await World.started(`rule_files: [/named.yml, /rules/*]\n${job('a')}`);
+  for (const path of ['/named.yml', '/rules/r.yml']) world.files.set(path, 'groups: []');
+  const reload = (): Promise<void> => world.reloader.reload({ isAutomatic: true });
+  await reload();
+  world.files.delete('/rules/r.yml');
+  await reload();
+  world.files.delete('/named.yml');
+  await assert.rejects(reload(), /named.yml has become empty or is gone/);
+  await world.reloader.reload();
+  await reload();
+});
+
 test('external labels take the environment of the node', async () => {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: that is the syntax of the file
   const world = await World.started('global: {external_labels: {region: "${REGION}"}}\n');

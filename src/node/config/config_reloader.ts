@@ -80,7 +80,7 @@ export class ConfigReloader {
   }
 
   /** Reloads run one at a time, and not before the node has started. Rejects with CodedError. */
-  reload({ isAutomatic = false } = {}): Promise<void> {
+  reload({ isAutomatic = false }: { isAutomatic?: boolean } = {}): Promise<void> {
     const done = this.#reloading.then(() => this.#reload(isAutomatic));
     // The caller gets the failure, which must not block the next reload.
     this.#reloading = done.catch(() => undefined);

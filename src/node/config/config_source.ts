@@ -46,7 +46,7 @@ export class ConfigSource {
       const [emptied] = isAutomatic ? this.#filled.intersection(reader.empty) : [];
       if (emptied !== undefined)
         throw new Error(
-          `${emptied} has become empty, so it is not reloaded automatically; if that is intended, put a comment in it`,
+          `${emptied} has become empty or is gone, so it is not reloaded automatically; if that is intended, leave a comment in it`,
         );
       this.#filled = reader.filled;
       return config;
@@ -89,7 +89,10 @@ class WatchedReader implements FileReader {
 
   async glob(pattern: string): Promise<readonly string[]> {
     this.accesses.push({ kind: 'glob', what: pattern });
-    return this.#watch(pattern, this.#files.glob(pattern));
+    const paths = await this.#watch(pattern, this.#files.glob(pattern));
+    // A missing rule file is no error, and reads like an empty one.
+    if (paths.length === 0) this.empty.add(pattern);
+    return paths;
   }
 
   async #watch<T>(what: string, response: Promise<T>): Promise<T> {
