@@ -1,4 +1,5 @@
 /** Reads the big-endian integers and Go varints of Prometheus' files. */
+import { decodeBytes } from '../../lib/model/index.ts';
 import { DamageError } from './errors.ts';
 
 export class Cursor {
@@ -78,7 +79,10 @@ export class Cursor {
     return this.bytes.subarray(this.take(count), this.at);
   }
 
+  /** Not well-formed if the bytes are not UTF-8. */
   text(): string {
-    return this.bytes.toString('utf8', this.take(this.uvarint()), this.at);
+    const start = this.take(this.uvarint());
+    const text = this.bytes.toString('utf8', start, this.at);
+    return text.includes('\ufffd') ? decodeBytes(this.bytes.subarray(start, this.at)) : text;
   }
 }

@@ -7,6 +7,8 @@ export interface TakeoverSourceView {
   readonly error: string | null;
   /** All series are imported up to this time. Pushed series are usually imported further. */
   readonly followedUntil: string | null;
+  /** Every sample that the server had accepted by this time is imported, also those that came late. */
+  readonly checkedUntil: string | null;
   /** The history before this time is not imported yet. */
   readonly missingUntil: string | null;
 }

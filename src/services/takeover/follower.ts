@@ -1,19 +1,25 @@
 /**
  * Imports the new samples of one server while it runs. Reading all series is costly for Prometheus, so that is done
  * seldom. In between, only those series are read that the cluster does not get by itself: pushed ones and rule results.
+ * Once the cluster has taken over, a check reads all series as far back as Prometheus can have accepted late samples.
  */
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import { overlapMs, type Range, type TakeoverState } from './machine/state.ts';
+import {
+  backlogMs,
+  lateFromMs,
+  overlapMs,
+  type Range,
+  type Source,
+  type TakeoverState,
+} from './machine/state.ts';
 import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
 import type { CopyResult } from './thread/messages.ts';
 import type { Survey } from './thread/server_state.ts';
 
-/** All series are read at most this often, and for at most a tenth of the time. */
+/** All series are read at most this often, and for at most a tenth of the time. The same holds for the checks. */
 const fullPauseMs = 60_000;
 const fullPauseFactor = 10;
 const quickOverlapMs = 60_000;
-/** Prometheus accepts a sender's backlog up to about this age. */
-const backlogMs = 3_600_000;
 /** If more metrics of scraped jobs reach only Prometheus, their jobs are read whole. */
 const metricsMax = 500;
 
@@ -37,6 +43,7 @@ export class Follower {
   #unshared: Pick<CopyResult, 'unsharedMetrics' | 'unsharedJobs'> = { unsharedMetrics: [], unsharedJobs: [] };
   /** On the monotonic clock. */
   #fullDueMs = 0;
+  #checkDueMs = 0;
   /** The end of the last read of the unshared series. */
   #readMs: number;
 
@@ -48,12 +55,16 @@ export class Follower {
   }
 
   get isFullReadDue(): boolean {
-    return this.#deps.clock.monotonicMs() >= this.#fullDueMs;
+    return this.#deps.clock.monotonicMs() >= this.#fullDueMs || this.#isCheckDue;
   }
 
   async takeSurvey(): Promise<Survey> {
     const { beganMs } = this.#state;
-    const survey = await this.#threads.quick.run('survey', this.#url);
+    const [url, { quick }] = [this.#url, this.#threads];
+    // Every read of all series follows a survey.
+    if (this.#source?.intake === undefined)
+      await this.#deps.store.apply({ type: 'checked', beganMs, url, intake: await quick.run('intake', url) });
+    const survey = await quick.run('survey', url);
     const [scrapedJobs, { isVersion2 }] = [survey.targets.map(({ job }) => job), survey];
     await this.#deps.store.apply({ type: 'surveyed', beganMs, scrapedJobs, isVersion2 });
     this.survey = survey;
@@ -64,20 +75,44 @@ export class Follower {
     const { clock, store } = this.#deps;
     const startMs = clock.monotonicMs();
     await this.takeSurvey();
-    const { beganMs, sources } = this.#state;
-    const source = sources.find(({ url }) => url === this.#url);
+    const [{ beganMs }, source, url] = [this.#state, this.#source, this.#url];
     if (source === undefined) return;
     const range = { minMs: source.followedMs - overlapMs, maxMs: Math.floor(clock.nowMs()) };
+    const intake = this.#isCheckDue ? await this.#threads.quick.run('intake', url) : undefined;
     const { sharedJobs, ...unshared } = await this.#copy('full', range, undefined, config);
     await store.apply({ type: 'surveyed', beganMs, scrapedJobs: sharedJobs });
     // Before its first scrapes, the cluster shares no series at all.
     if (!this.#awaitsScrapes) this.#unshared = unshared;
     const backlog = { minMs: source.followedMs - backlogMs, maxMs: range.minMs };
-    // Until then, the import of the history reads that time.
-    if (source.missing === undefined) await this.#copy('full', backlog, this.#selectors([]), config);
-    await store.apply({ type: 'followed', beganMs, url: this.#url, range });
-    const endMs = clock.monotonicMs();
-    this.#fullDueMs = endMs + Math.max(fullPauseMs, fullPauseFactor * (endMs - startMs));
+    // The first evaluations of the rules cannot wait for the first check.
+    if (this.isLastRead) await this.#copy('full', backlog, this.#selectors([]), config);
+    await store.apply({ type: 'followed', beganMs, url, range });
+    this.#fullDueMs = this.#dueAfter(startMs);
+    if (intake === undefined || source.intake === undefined) return;
+    const checkMs = clock.monotonicMs();
+    try {
+      const late = { minMs: lateFromMs(source.intake, intake), maxMs: range.minMs };
+      if (late.minMs < late.maxMs) await this.#copy('full', late, undefined, config);
+      await store.apply({ type: 'checked', beganMs, url, intake, checkedMs: range.maxMs });
+    } finally {
+      // A check begins with a read of all series, so the next one waits for that to be due.
+      this.#fullDueMs += clock.monotonicMs() - checkMs;
+      this.#checkDueMs = Math.max(this.#dueAfter(checkMs), this.#fullDueMs);
+    }
+  }
+
+  /** When work that began at `startMs` and ends now may be repeated. */
+  #dueAfter(startMs: number): number {
+    const endMs = this.#deps.clock.monotonicMs();
+    return endMs + Math.max(fullPauseMs, fullPauseFactor * (endMs - startMs));
+  }
+
+  get #isCheckDue(): boolean {
+    return this.#state.active !== undefined && this.#deps.clock.monotonicMs() >= this.#checkDueMs;
+  }
+
+  get #source(): Source | undefined {
+    return this.#state.sources.find(({ url }) => url === this.#url);
   }
 
   /** Does nothing before the first survey, which names the scraped jobs. */
@@ -111,7 +146,7 @@ export class Follower {
     return this.#deps.store.state as TakeoverState;
   }
 
-  #copy(
+  async #copy(
     thread: keyof FollowerThreads,
     range: Range,
     selectors: readonly string[] | undefined,
@@ -119,6 +154,15 @@ export class Follower {
   ): Promise<CopyResult> {
     const settings = seamSettings(this.#state, config, this.survey?.groups ?? [], this.#deps.isShadow);
     const seam = { ...settings, awaitsScrapes: this.#awaitsScrapes };
-    return this.#threads[thread].run('copy', { from: { url: this.#url }, range, selectors, seam });
+    const { beganMs } = this.#state;
+    const result = await this.#threads[thread].run('copy', {
+      from: { url: this.#url },
+      range,
+      selectors,
+      seam,
+    });
+    const [damage] = result.damage;
+    if (damage !== undefined) await this.#deps.store.apply({ type: 'damaged', beganMs, damage });
+    return result;
   }
 }

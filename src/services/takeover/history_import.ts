@@ -8,7 +8,7 @@ import {
   type TakeoverState,
   unscrapedUntil,
 } from './machine/state.ts';
-import { forgottenRetention, lackOfRoom, neededBytes, roomBytes } from './obstacles.ts';
+import { forgottenRetention, lackOfRoom, lostHistory, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
 import type { Survey } from './thread/server_state.ts';
@@ -21,6 +21,9 @@ export class HistoryImport {
   readonly #deps: ImportDeps;
   readonly #survey: (url: string) => Promise<Survey>;
   readonly #thread: ReturnType<ImportDeps['newThread']>;
+  /** The oldest sample that the default retention would drop, once an attempt has found one. */
+  #forgottenMs: number | undefined;
+  #hasLoss = false;
 
   constructor(deps: ImportDeps, survey: (url: string) => Promise<Survey>) {
     this.#deps = deps;
@@ -39,9 +42,12 @@ export class HistoryImport {
     }
     try {
       const obstacle = await this.#obstacle(left, config, state.active !== undefined);
-      this.report = { obstacles: obstacle === undefined ? [] : [obstacle] };
+      // An obstacle that only an attempt finds stays in the status during the next one.
+      if (obstacle !== undefined || !this.#hasLoss)
+        this.report = { obstacles: obstacle === undefined ? [] : [obstacle] };
       if (obstacle === undefined) await this.#copy(left[0].url, left[0].missing, state, config, left.length);
     } catch (error) {
+      if (this.#isForgotten(config, state.active !== undefined)) return;
       this.report = { obstacles: [], error: errorText(error) };
       this.#deps.log.warn({ err: errorText(error) }, 'Failed to import the history; retrying');
     } finally {
@@ -58,6 +64,10 @@ export class HistoryImport {
     return roomBytes(await capacity(), cluster.shards.table()?.shards.length ?? 1, retentionBytes);
   }
 
+  #isForgotten({ isDefaultRetention }: OwnConfig, isActive: boolean): boolean {
+    return this.#forgottenMs !== undefined && isDefaultRetention && !isActive;
+  }
+
   /** Why the cluster cannot keep the whole history. A cluster that has gone ahead imports as much as fits. */
   async #obstacle(
     left: readonly { readonly url: string; readonly missing: Range }[],
@@ -65,15 +75,14 @@ export class HistoryImport {
     isActive: boolean,
   ): Promise<string | undefined> {
     if (isActive) return (await this.#room()) > 0 ? undefined : fullText;
+    const nowMs = this.#deps.clock.nowMs();
+    if (this.#isForgotten(config, isActive))
+      return forgottenRetention(nowMs - (this.#forgottenMs as number), config.retentionMs);
     let needed = 0;
     for (const { url, missing } of left) {
       // A proxy may hide /metrics. The import then still stops before a disk is full.
       const size = await this.#thread.run('size', url).catch(() => undefined);
-      if (size === undefined) continue;
-      const nowMs = this.#deps.clock.nowMs();
-      const forgotten = forgottenRetention(size, missing, config, nowMs);
-      if (forgotten !== undefined) return forgotten;
-      needed += neededBytes(size, missing, config.retentionMs, nowMs);
+      if (size !== undefined) needed += neededBytes(size, missing, config.retentionMs, nowMs);
     }
     // Nodes report their sizes some seconds after the start, which a server without blocks need not wait for.
     if (needed === 0) return undefined;
@@ -91,21 +100,28 @@ export class HistoryImport {
     const { store, clock, log, isShadow } = this.#deps;
     const [{ beganMs, sources }, startMs] = [state, clock.monotonicMs()];
     let skipped: Skipped | undefined;
-    const commit = (minMs: number, oldestMs: number): Promise<void> =>
+    const commit = (minMs: number, oldestMs: number, start?: CopyProgress['start']): Promise<void> =>
       store.apply({
         type: 'imported',
         beganMs,
         url,
         range: { ...range, minMs },
         oldestMs: Math.max(0, oldestMs),
+        start,
         skipped,
       });
     const onProgress = (progress: CopyProgress): void => {
-      const { completeFromMs, oldestMs, share, retryReason } = progress;
+      const { completeFromMs, oldestMs, share, start, damage, retryReason } = progress;
+      this.#forgottenMs = progress.skipped?.oldestMs;
+      if (this.#isForgotten(config, state.active !== undefined)) {
+        this.#thread.stop();
+        return;
+      }
       if (skipped === undefined && progress.skipped !== undefined) log.warn({ url }, progress.skipped.text);
       skipped ??= progress.skipped;
+      if (damage !== undefined) store.apply({ type: 'damaged', beganMs, damage }).catch(() => undefined);
       // The next commit includes this one.
-      commit(completeFromMs, oldestMs).catch(() => undefined);
+      commit(completeFromMs, oldestMs, start).catch(() => undefined);
       const whole = beganMs - Math.max(oldestMs, range.minMs);
       const resumed = Math.max(0, (beganMs - range.maxMs) / whole) || 0;
       const done = (sources.length - servers + resumed + share * (1 - resumed)) / sources.length;
@@ -123,15 +139,21 @@ export class HistoryImport {
     try {
       const { groups } = await this.#survey(url);
       const seam = seamSettings(store.state ?? state, config, groups, isShadow);
-      await this.#thread.run(
-        'copy',
-        { from: { url }, range, seam, unscrapedUntilMs: unscrapedUntil(state) },
-        onProgress,
-      );
+      const verification = { start: sources.find((source) => source.url === url)?.start };
+      const request = { from: { url }, range, seam, verification, unscrapedUntilMs: unscrapedUntil(state) };
+      const { loss, damage, agreement } = await this.#thread.run('copy', request, onProgress);
+      if (loss !== undefined && !this.#hasLoss)
+        log.warn({ url, err: loss }, 'Failed to import the history; retrying');
+      this.#hasLoss = loss !== undefined;
+      if (loss !== undefined) {
+        this.report = { obstacles: [lostHistory(loss, state.active !== undefined)] };
+        return;
+      }
+      if (damage[0] !== undefined) await store.apply({ type: 'damaged', beganMs, damage: damage[0] });
+      await commit(range.minMs, 0);
+      log.info({ url, ...agreement }, 'Imported the history of Prometheus');
     } finally {
       roomCheck.cancel();
     }
-    await commit(range.minMs, 0);
-    log.info({ url }, 'Imported the history of Prometheus');
   }
 }

@@ -3,12 +3,17 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import type { ImportDeps, OwnConfig } from './deps.ts';
-import { type Holder, overlapMs, type Skipped, type TakeoverState, unscrapedUntil } from './machine/state.ts';
+import {
+  backlogMs,
+  type Holder,
+  overlapMs,
+  type Skipped,
+  type TakeoverState,
+  unscrapedUntil,
+} from './machine/state.ts';
 import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
 import type { CopyProgress, CopyRequest } from './thread/messages.ts';
 
-/** Prometheus accepts a sender's backlog up to about this age. */
-const backlogMs = 3_600_000;
 const retryMs = 60_000;
 
 /** When Prometheus last wrote to its WAL in this directory. Undefined if it has none there. */

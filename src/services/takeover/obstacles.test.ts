@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RuleGroupConfig } from '../../alerts/rules/index.ts';
 import type { NodeCapacityView } from '../../server/api/index.ts';
-import { forgottenRetention, missingRules, neededBytes, roomBytes, TargetComparison } from './obstacles.ts';
+import { missingRules, neededBytes, roomBytes, TargetComparison } from './obstacles.ts';
 
 test('a target is in the way until it has once been up here or down there', () => {
   const comparison = new TargetComparison();
@@ -64,22 +64,4 @@ test('only the missing history within the retention needs room', () => {
   assert.equal(neededBytes(size, { minMs: 0, maxMs: 100 }, 0, 100), 1000);
   assert.equal(neededBytes(size, { minMs: 0, maxMs: 80 }, 50, 100), 300);
   assert.equal(neededBytes(size, { minMs: 0, maxMs: 40 }, 50, 100), 0);
-});
-
-test('history beyond the default retention is in the way, unless the default of Prometheus explains it', () => {
-  const dayMs = 86_400_000;
-  const nowMs = 1000 * dayMs;
-  const obstacle = (days: number, { isDefaultRetention = true, missingDays = 1000 } = {}) =>
-    forgottenRetention(
-      { bytes: 1, oldestMs: nowMs - days * dayMs },
-      { minMs: nowMs - missingDays * dayMs, maxMs: nowMs },
-      { retentionMs: 15 * dayMs, isDefaultRetention },
-      nowMs,
-    );
-  assert.match(obstacle(90) ?? '', /^Prometheus has 90 days of history, .* default of 15 days/);
-  assert.match(obstacle(18) ?? '', /has 18 days/);
-  assert.equal(obstacle(16.7), undefined, 'a block of 36 hours that ends within the retention');
-  assert.equal(obstacle(90, { isDefaultRetention: false }), undefined, 'a retention that was chosen');
-  assert.equal(obstacle(90, { missingDays: 3 }), undefined, 'a second switch');
-  assert.equal(obstacle(1000), undefined, 'a server that does not report its oldest sample');
 });

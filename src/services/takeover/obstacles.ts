@@ -12,13 +12,6 @@ const rememberedMs = 120_000;
 const diskShareMax = 0.9;
 const dayMs = 86_400_000;
 
-/**
- * The greatest age of a sample in a Prometheus with this retention. It deletes whole blocks, which cover up to a tenth of the
- * retention and at most 31 days, and it measures their age from its newest block, which ends some hours ago.
- */
-export const keptMsMax = (retentionMs: number): number =>
-  retentionMs + Math.min(retentionMs / 10, 31 * dayMs) + dayMs / 2;
-
 function listed(names: Iterable<string>): string {
   const all = [...new Set(names)].sort();
   const others = all.length > namedMax ? ` and ${all.length - namedMax} more` : '';
@@ -123,19 +116,12 @@ export function neededBytes(
  * The import skips samples that are older than the retention. An operator who has set a short retention has chosen that.
  * One who has forgotten Prometheus' retention flag has not, and would notice only after deleting Prometheus' files.
  */
-export function forgottenRetention(
-  { oldestMs }: SourceSize,
-  missing: Range,
-  { retentionMs, isDefaultRetention }: Pick<OwnConfig, 'retentionMs' | 'isDefaultRetention'>,
-  nowMs: number,
-): string | undefined {
-  const ageMs = nowMs - Math.max(oldestMs, missing.minMs);
-  if (!isDefaultRetention || oldestMs === 0 || ageMs <= keptMsMax(retentionMs)) return undefined;
-  return (
-    `Prometheus has ${Math.floor(ageMs / dayMs)} days of history, but the cluster keeps only the default of ${retentionMs / dayMs} days. ` +
-    "Set --storage.tsdb.retention.time on every node to Prometheus' retention. A forced takeover skips the older samples"
-  );
-}
+export const forgottenRetention = (ageMs: number, retentionMs: number): string =>
+  `Prometheus has ${Math.floor(ageMs / dayMs)} days of history, but the cluster keeps only the default of ${retentionMs / dayMs} days. ` +
+  "Set --storage.tsdb.retention.time on every node to Prometheus' retention. A forced takeover skips the older samples";
+
+export const lostHistory = (loss: string, isActive: boolean): string =>
+  `${loss}. Restore its data directory, or ${isActive ? 'stop it and accept the gap with "torchring cluster gaps"' : 'go ahead without that history with "torchring cluster take-over"'}`;
 
 const gigabytes = (bytes: number): string => `${Number((bytes / 1e9).toPrecision(3))} GB`;
 

@@ -17,7 +17,7 @@ export interface Surroundings {
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString().replace(/\.\d+/, '');
 
 function sourceView(source: Source, { observations }: Surroundings): TakeoverSourceView {
-  const { url, seenMs, followedMs } = source;
+  const { url, seenMs, followedMs, checkedMs } = source;
   const { last, error } = observations.find((one) => one.url === url) ?? {};
   const missing = isEmpty(source) ? undefined : source.missing;
   const states = {
@@ -30,6 +30,7 @@ function sourceView(source: Source, { observations }: Surroundings): TakeoverSou
     state: states[last ?? 'failed'],
     error: error ?? null,
     followedUntil: seenMs === undefined ? null : isoTime(followedMs),
+    checkedUntil: checkedMs === undefined ? null : isoTime(checkedMs),
     missingUntil: missing === undefined ? null : isoTime(missing.maxMs),
   };
 }
@@ -67,14 +68,20 @@ export function takeoverView(state: TakeoverState | undefined, around: Surroundi
     error: isFollowing ? (report.error ?? (active && report.obstacles[0]) ?? null) : null,
   };
   // This is no problem of the status: a shorter retention may be intended, and nothing would resolve its alert.
-  const skipped = state.skipped === undefined ? '' : `. ${state.skipped.text}`;
+  const skipped = [state.skipped?.text, state.damage && `The takeover skipped ${state.damage}`]
+    .map((text) => (text === undefined ? '' : `. ${text}`))
+    .join('');
   if (active === undefined) {
     const phase = waitsFor.length > 0 || hasHistory(state) ? 'waiting' : 'importing';
     return { ...view, phase, summary: waitingSummary(state, view, around.nowMs) + skipped };
   }
   const lacks = around.lacksHistory && !hasHistory(state);
   const phase = lacks ? 'incomplete' : isFollowing ? 'following' : 'done';
-  return { ...view, phase, summary: activeSummary(view, phase, around.isShadow) + skipped };
+  return {
+    ...view,
+    phase,
+    summary: activeSummary(view, phase, around.isShadow, skipped !== '' || !hasHistory(state)) + skipped,
+  };
 }
 
 type Facts = Omit<TakeoverView, 'phase' | 'summary'>;
@@ -101,7 +108,12 @@ function waitingSummary(state: TakeoverState, view: Facts, nowMs: number): strin
   return view.error === null ? step : `${step}. ${view.error}`;
 }
 
-function activeSummary(view: Facts, phase: TakeoverView['phase'], isShadow: boolean): string {
+function activeSummary(
+  view: Facts,
+  phase: TakeoverView['phase'],
+  isShadow: boolean,
+  hasExceptions: boolean,
+): string {
   const sentences = [
     `The cluster took over at ${view.takenOverAt}${isShadow ? ', but sends nothing because of --shadow' : ''}`,
   ];
@@ -113,8 +125,14 @@ function activeSummary(view: Facts, phase: TakeoverView['phase'], isShadow: bool
     if (missing.some(({ state }) => state === 'answering'))
       sentences.push(`It is being imported${progressText(view)}`);
   } else if (phase === 'following') {
-    const [earliest] = view.sources.flatMap(({ followedUntil }) => followedUntil ?? []).sort();
-    sentences.push(`Prometheus still runs, and all its samples up to ${earliest} are imported`);
+    const [earliest] = view.sources
+      .flatMap((one) => (one.state === 'answering' ? (one.checkedUntil ?? '') : []))
+      .sort();
+    sentences.push(
+      earliest
+        ? `Prometheus still runs, and ${hasExceptions ? 'apart from those that were skipped, ' : ''}all its samples up to ${earliest} are imported`
+        : 'Prometheus still runs, and is being checked for samples that arrived late',
+    );
   }
   return [...sentences, ...(view.error === null ? [] : [view.error])].join('. ');
 }

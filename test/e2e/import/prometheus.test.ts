@@ -147,8 +147,11 @@ test('history moves from Prometheus into a cluster and out again', {
       text,
       `old{job="app"} 1 ${Math.floor(beganMs / 1000) - 20 * 86_400}\n${readFileSync(text, 'utf8')}`,
     );
-    const { code, error } = await cli('import', 'openmetrics', text, url, '--label=job=text');
-    assert.equal(code, 0, error);
+    const words = ['import', 'openmetrics', text, url, '--label=job=text'];
+    const { code, out, error } = await cli(...words);
+    assert.equal(code, 1, error);
+    assert.match(out, /Verification failed: the samples from about .* exclude them with --start=15d/);
+    assert.equal((await cli(...words, '--start=15d')).code, 0);
     assert.match(error, /Warning: Skipping about 1 sample .* retention of 15d.*retention\.time=22d/);
     assertSameSamples(await imported(third.url, 'text'), relabeled(inText, 'text'));
   });

@@ -23,6 +23,9 @@ import { post, readRaw, startPrometheus, writeHistory } from './history.ts';
 const hourMs = 3_600_000;
 const config = 'global: { external_labels: { site: eu, replica: "0" } }\n';
 
+/** The search for series with an external label of their own covers the whole history. */
+const isSearch = ({ matchers }: { matchers: readonly unknown[] }): boolean => matchers.length === 1;
+
 const relabeled = (samples: RawSamples, job: string): RawSamples =>
   Object.fromEntries(
     Object.entries(samples).map(([series, list]) => [series.replace(/job="\w+"/, `job="${job}"`), list]),
@@ -76,7 +79,13 @@ test('history moves from the URL of a Prometheus into a cluster', {
       const { method, headers, url } = incoming;
       const body = Buffer.concat(await incoming.toArray());
       const [query] = url === '/api/v1/read' ? decodeReadRequest(body, {}).queries : [];
-      if (isRefusing && query !== undefined && query.fromMs <= startMs)
+      if (
+        isRefusing &&
+        query !== undefined &&
+        query.fromMs <= startMs &&
+        query.toMs > startMs + hourMs &&
+        !isSearch(query)
+      )
         return void response.writeHead(403).end('the token has expired');
       request(`${prometheus.url}${url}`, { method, headers }, (result) =>
         result.pipe(response.writeHead(result.statusCode ?? 500, result.headers)),

@@ -61,10 +61,11 @@ export async function openBucketSource(
       ...(parts.length > 0 && { needs: diskNeeds(parts, local, bytes, freeBytes) }),
       parts: parts.map((part) => ({
         ...part,
-        fetch: (onProgress) =>
-          local.keepOnly(part.positions, (bytes, total) =>
+        fetch: async (onProgress): Promise<undefined> => {
+          await local.keepOnly(part.positions, (bytes, total) =>
             onProgress(`downloaded ${shownBytes(bytes)} of ${shownBytes(total)} for ${part.name}`),
-          ),
+          );
+        },
       })),
       close: () => local.close(),
     };

@@ -1,12 +1,12 @@
 /** Writes the parts of a source to the cluster and verifies that it has them. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Clock } from '../../../lib/base/index.ts';
+import { type Clock, errorText } from '../../../lib/base/index.ts';
 import type { SeriesWriter, TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import type { Progress } from '../progress.ts';
 import { countSamples } from './count.ts';
 import type { Findings } from './findings.ts';
 import { emptyTally, type ResumeFile, type Tally } from './resume_file.ts';
-import { groupCount, type Part } from './source.ts';
+import { type Agreement, groupCount, type Part } from './source.ts';
 
 /** `activity` is what the import does other than reading. */
 type OnProgress = (share: number, activity?: string) => void;
@@ -102,11 +102,21 @@ export class Copy {
     const { clock, findings, saveIntervalMs } = this.#options;
     while (tally.groups < groupCount) {
       const known = findings.damage.size;
-      await part.fetch?.((activity) => onProgress(0, activity));
+      const agreement = await this.#fetch(part, onProgress);
+      // The groups that an earlier run wrote came from another download, whose counts they keep.
+      if (tally.agreement === undefined || agreement?.difference !== undefined) tally.agreement = agreement;
       await this.#send(part, tally.groups, this.#writer, tally, () => onProgress(0));
       tally.damage.push(...[...findings.damage].slice(known));
       tally.groups++;
       if (clock.monotonicMs() - this.#savedMs >= saveIntervalMs) await this.flush();
+    }
+  }
+
+  async #fetch(part: Part, onProgress: OnProgress): Promise<Agreement | undefined> {
+    try {
+      return await part.fetch?.((activity) => onProgress(0, activity));
+    } catch (cause) {
+      throw new Error(`failed to read ${part.name}: ${errorText(cause)}`, { cause });
     }
   }
 
@@ -140,7 +150,7 @@ export class Copy {
     const { client, selectors } = this.#options;
     const count = await countSamples(client, tally, selectors, onProgress);
     if (count === tally.samples || count === this.#completeCounts.get(part)) return 0;
-    await part.fetch?.((activity) => onProgress(0, activity));
+    await this.#fetch(part, onProgress);
     const checker = client.writer({ isCheckOnly: true });
     const checked = emptyTally();
     for (let group = 0; group < groupCount; group++) {

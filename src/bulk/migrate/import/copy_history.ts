@@ -12,7 +12,7 @@ import { Scope } from './scope.ts';
 import type { ExternalLabels } from './server/external_labels.ts';
 import { openServer } from './server/server_source.ts';
 import type { SourceServer } from './server/source_server.ts';
-import { groupCount, type Part, type Source } from './source.ts';
+import { type Agreement, groupCount, type HistoryStart, type Part, type Source } from './source.ts';
 import { spillBytesDefault } from './spill.ts';
 
 export type HistoryOrigin = { readonly server: SourceServer } | { readonly directory: string };
@@ -28,6 +28,10 @@ export interface HistoryProgress {
   readonly samples: number;
   /** The history that is skipped. It lies before `oldestMs`. */
   readonly expired: Expired | undefined;
+  /** A copy that resumes this one passes it on, so that it notices if the server has lost history since. */
+  readonly start: HistoryStart | undefined;
+  /** The first of the outcome's, as far as it is known. */
+  readonly damage?: string | undefined;
 }
 
 export interface HistoryOptions {
@@ -37,6 +41,9 @@ export interface HistoryOptions {
   readonly selectors?: readonly string[];
   /** The server's, if the caller knows them already. */
   readonly externalLabels?: ExternalLabels | undefined;
+  /** Skips the comparison with the server's counts, for recent samples that will be read again. */
+  readonly isUnverified?: boolean | undefined;
+  readonly start?: HistoryStart | undefined;
   /**
    * Yields what is to be written. It is called for each period and each group of shards, and is given each of their series
    * once, without external labels. The columns of a series are valid until the next one is requested.
@@ -50,8 +57,9 @@ export interface HistoryOptions {
 
 export interface HistoryOutcome {
   readonly counts: WriteCounts;
+  readonly agreement: Pick<Agreement, 'counted' | 'received'>;
   readonly warnings: string[];
-  /** The files or blocks of a directory that were skipped in part, each with the reason. */
+  /** The files, blocks or series that were skipped, each with the reason. */
   readonly damage: string[];
 }
 
@@ -61,9 +69,18 @@ const samplesPerTurn = 100_000;
 /** A series takes about as long as this many samples. */
 const seriesCostSamples = 100;
 
-/** Copies by remote read or from a Prometheus directory, newest period first. Rejects with a message for the user, or the signal's reason. */
+/** Copies by remote read or from a Prometheus directory, newest period first. Rejects with a message for the user, LostHistoryError or the signal's reason. */
 export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions): Promise<HistoryOutcome> {
-  const { api, range, selectors = [], externalLabels, temporaryDirectory, signal } = options;
+  const {
+    api,
+    range,
+    selectors = [],
+    externalLabels,
+    isUnverified,
+    start,
+    temporaryDirectory,
+    signal,
+  } = options;
   const client = await untilAborted(TransferClient.open(api), signal);
   const findings = new Findings(() => {});
   const scope = new Scope(
@@ -75,32 +92,35 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
     'server' in origin
       ? await openServer(
           origin.server,
-          { protocol: 'remote-read', externalLabels, signal, temporaryDirectory },
+          { protocol: 'remote-read', externalLabels, isUnverified, start, signal, temporaryDirectory },
           scope,
           silent,
         )
       : openPrometheus(origin.directory, scope, silent, spillBytesDefault, temporaryDirectory);
   try {
-    const counts = await copyParts(source, client, scope, options);
-    const damage = [...findings.damage].map(([where, reason]) => `${where}: ${reason}`);
-    return { counts, warnings: warningsOf(source, scope, client.info), damage };
+    const copied = await copyParts(source, client, scope, options);
+    return { ...copied, warnings: warningsOf(source, scope, client.info), damage: damageOf(findings) };
   } finally {
     source.close();
   }
 }
 
+const damageOf = ({ damage }: Findings): string[] =>
+  [...damage].map(([where, reason]) => `${where}: ${reason}`);
+
 async function copyParts(
-  { parts }: Source,
+  { parts, start }: Source,
   client: TransferClient,
   scope: Scope,
   { api, range, filter = (series) => series, signal, onProgress }: HistoryOptions,
-): Promise<WriteCounts> {
+): Promise<Pick<HistoryOutcome, 'counts' | 'agreement'>> {
   const [{ findings }, expired] = [scope, expiredOf(scope)];
   const writer = client.writer();
   const weightOf = (part: Part): number => part.samples || 1;
   const total = parts.reduce((sum, part) => sum + weightOf(part), 0);
   const oldestMs = parts.length === 0 ? range.maxMs : findings.minMs;
-  const state = { completeFromMs: range.maxMs + 1, oldestMs, share: 0, samples: 0, expired };
+  const state = { completeFromMs: range.maxMs + 1, oldestMs, share: 0, samples: 0, expired, start };
+  const agreement = { counted: 0, received: 0 };
   let [done, read, sinceTurn] = [0, 0, 0];
   async function* paced(part: Part, group: number): AsyncGenerator<SeriesColumns> {
     for (const series of part.read(group)) {
@@ -116,7 +136,9 @@ async function copyParts(
   }
   onProgress?.({ ...state });
   for (const [i, part] of parts.entries()) {
-    await part.fetch?.(() => {});
+    const { counted = 0, received = 0, difference } = (await part.fetch?.(() => {})) ?? {};
+    agreement.counted += counted;
+    agreement.received += received;
     const { startMs = 0, lengthMs = Infinity } = part.span ?? {};
     const period = {
       minMs: Math.max(findings.minMs, startMs),
@@ -129,12 +151,13 @@ async function copyParts(
       }
     }
     await untilAborted(writer.flush(), signal);
+    if (difference !== undefined) throw new Error(difference);
     [done, read] = [done + weightOf(part), 0];
     const next = parts[i + 1]?.span;
     if (next === undefined) continue;
     state.completeFromMs = Math.min(findings.maxMs + 1, next.startMs + next.lengthMs);
-    onProgress?.({ ...state, share: done / total });
+    onProgress?.({ ...state, share: done / total, damage: damageOf(findings)[0] });
   }
   onProgress?.({ ...state, completeFromMs: range.minMs, share: 1 });
-  return writer.flush();
+  return { counts: await writer.flush(), agreement };
 }

@@ -9,6 +9,13 @@ export interface Expired extends TimeRange {
   readonly neededDays: number;
 }
 
+/**
+ * The greatest age of a sample in a Prometheus with this retention. It deletes whole blocks, which cover up to a tenth of the
+ * retention and at most 31 days, and it measures their age from its newest block, which ends some hours ago.
+ */
+export const keptMsMax = (retentionMs: number): number =>
+  retentionMs + Math.min(retentionMs / 10, 31 * dayMs) + dayMs / 2;
+
 /** Known once the source is open. Undefined if it has no such history. */
 export function expiredOf({ findings, selected, stored, cluster }: Scope): Expired | undefined {
   const [minMs, { retentionMs, nowMs }] = [findings.oldestExpiredMs, cluster];

@@ -11,14 +11,15 @@ import { countSamples } from './count.ts';
 import { Findings } from './findings.ts';
 import { openOpenMetrics } from './openmetrics_source.ts';
 import { openPrometheus } from './prometheus_source.ts';
-import { planLines, summaryLines } from './report.ts';
+import { failureLines, planLines, successLines, summaryLines } from './report.ts';
 import { ResumeFile } from './resume_file.ts';
 import { type ImportSelection, Scope } from './scope.ts';
 import { openServer, type ProtocolName } from './server/server_source.ts';
 import type { ServerSettings } from './server/settings.ts';
 import { SourceError } from './server/source_error.ts';
 import { SourceServer, type SourceServerOptions } from './server/source_server.ts';
-import type { Source } from './source.ts';
+import { LostHistoryError } from './server/source_watch.ts';
+import type { HistoryStart, Source } from './source.ts';
 
 export interface ServerAccess extends Pick<SourceServerOptions, 'version' | 'requestsMax' | 'retryForMs'> {
   readonly settings: ServerSettings;
@@ -49,6 +50,8 @@ export interface ImportContext {
 const saveIntervalMsDefault = 10_000;
 /** A cluster that ran beside Prometheus has scrapes within this time before the source's newest sample. */
 const overlapProbeMs = 600_000;
+const lostAdvice =
+  'Restore it and run the same command again, or set --start to a later time to import what is left';
 
 /** Resolves with whether everything selected was readable and is in the cluster. Rejects with a message for the user. */
 export async function importSamples(options: ImportOptions, context: ImportContext): Promise<boolean> {
@@ -65,7 +68,8 @@ interface Origin {
   readonly name: string;
   /** Whatever else decides which samples the source has. */
   readonly variant?: unknown;
-  open(scope: Scope): Source | Promise<Source>;
+  /** `start` is what an earlier run has found. */
+  open(scope: Scope, start: HistoryStart | undefined): Source | Promise<Source>;
   close?(): void | Promise<void>;
 }
 
@@ -95,14 +99,17 @@ async function originOf(options: ImportOptions, { clock, progress }: ImportConte
   return {
     name: server.url,
     variant: [keepsExternalLabels, identity],
-    open: (scope) =>
-      openServer(server, { protocol: format, externalLabels, signal }, scope, progress).catch(withAdvice),
+    open: (scope, start) =>
+      openServer(server, { protocol: format, externalLabels, start, signal }, scope, progress).catch(
+        withAdvice,
+      ),
     close: () => server.close(),
   };
 }
 
 /** Says what to check after the usual mistakes in a first attempt. */
 function withAdvice(error: unknown): never {
+  if (error instanceof LostHistoryError) throw new Error(`${error.message}. ${lostAdvice}`);
   const status = error instanceof SourceError ? error.status : undefined;
   if (status === 401 || status === 403)
     throw new Error(
@@ -120,14 +127,16 @@ async function importFrom(origin: Origin, options: ImportOptions, context: Impor
   const { client, progress, print } = context;
   const findings = new Findings((where, reason) => progress.say(`Error: ${where} is damaged: ${reason}`));
   const scope = new Scope(options, client, findings);
-  const source = await origin.open(scope);
+  const resume = resumeFileOf(origin, options, context);
+  const isSelected = resume.start !== undefined && resume.start.oldestMs >= options.range.minMs;
+  const source = await origin.open(scope, isSelected ? resume.start : undefined);
   try {
     if (options.format !== 'openmetrics' && source.parts.length > 0) await warnOfOverlap(client, findings);
     const plan = planLines(source, scope, client.info);
     for (const line of plan) progress.say(line);
     if (source.parts.length === 0) throw new Error(`no samples to import in ${shownUrl(options.path)}`);
     if (options.isDryRun) print('Dry run: nothing was imported.');
-    const isComplete = options.isDryRun || (await copyAndVerify(source, origin, findings, options, context));
+    const isComplete = options.isDryRun || (await copyAndVerify(source, scope, resume, options, context));
     // A server shows some things only while it is read.
     for (const line of planLines(source, scope, client.info))
       if (line.startsWith('Warning') && !plan.includes(line)) progress.say(line);
@@ -148,15 +157,8 @@ async function warnOfOverlap(client: TransferClient, { minMs, maxMs, warnings }:
   );
 }
 
-async function copyAndVerify(
-  { parts }: Source,
-  origin: Origin,
-  findings: Findings,
-  options: ImportOptions,
-  context: ImportContext,
-): Promise<boolean> {
-  const { clock, progress, print } = context;
-  const { selectors, range, labels, normalizes, saveIntervalMs = saveIntervalMsDefault } = options;
+function resumeFileOf(origin: Origin, options: ImportOptions, { progress }: ImportContext): ResumeFile {
+  const { selectors, range, labels, normalizes } = options;
   const command = [
     origin.name,
     selectors,
@@ -167,31 +169,46 @@ async function copyAndVerify(
     options.replicaLabels,
     ...(origin.variant === undefined ? [] : [origin.variant]),
   ];
-  const resume = new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
+  return new ResumeFile(options.stateDirectory, command, (text) => progress.say(`Warning: ${text}`));
+}
+
+async function copyAndVerify(
+  source: Source,
+  scope: Scope,
+  resume: ResumeFile,
+  options: ImportOptions,
+  context: ImportContext,
+): Promise<boolean> {
+  const { clock, progress, print } = context;
+  const { selectors, saveIntervalMs = saveIntervalMsDefault } = options;
+  const [{ parts }, { findings }] = [source, scope];
+  resume.start = source.start;
+  if (source.start !== undefined) resume.save();
   const copy = new Copy({ ...context, parts, selectors, findings, resume, saveIntervalMs });
   const resumed = copy.samples;
   if (resumed > 0) progress.say(`Resuming after ${counted(resumed, 'sample')} that an earlier run imported.`);
   const beganMs = clock.monotonicMs();
   try {
     await copy.write();
-    const incomplete = await copy.verify();
+    const missing = await copy.verify();
     const outcome = { counts: await copy.flush(), resumed, elapsedMs: clock.monotonicMs() - beganMs };
-    resume.remove();
-    for (const line of summaryLines(outcome, findings)) print(line);
-    for (const [{ name }, missing] of incomplete) {
-      print(
-        `Verification failed: the cluster lacks ${counted(missing, 'sample')} of ${name}. Check its size retention and its logs.`,
-      );
-    }
+    const agreements = new Map(parts.map((part) => [part, resume.tallyOf(part).agreement]));
+    if (agreements.values().every((one) => one?.difference === undefined)) resume.remove();
+    const failures = failureLines(missing, agreements, scope);
+    for (const line of [...summaryLines(outcome, findings), ...failures]) print(line);
+    if (failures.length > 0) return false;
     // Whether a server has a selected series shows only when all of it has been read.
     if (copy.samples === 0 && options.server !== undefined) {
-      progress.say(`torchring: no samples to import in ${origin.name}`);
+      progress.say(`torchring: no samples to import in ${shownUrl(options.path)}`);
       return false;
     }
-    if (incomplete.size === 0)
-      print(`Verified ${counted(copy.samples, 'sample')}: none is missing in the cluster.`);
-    return incomplete.size === 0;
+    for (const line of successLines(copy.samples, agreements, source, findings)) print(line);
+    return true;
   } catch (error) {
-    throw new Error(`the import stopped: ${errorText(error)}. Run the same command again to resume`);
+    const advice =
+      error instanceof Error && error.cause instanceof LostHistoryError
+        ? lostAdvice
+        : 'Run the same command again to resume';
+    throw new Error(`the import stopped: ${errorText(error)}. ${advice}`);
   }
 }

@@ -3,10 +3,10 @@
 import { formatDuration } from '../../../lib/model/index.ts';
 import type { TransferClient, WriteCounts } from '../../../storage/transfer/index.ts';
 import { counted, grouped, roughDuration, shownTime } from '../progress.ts';
-import { expiredOf } from './expired.ts';
+import { expiredOf, keptMsMax } from './expired.ts';
 import type { Findings } from './findings.ts';
 import type { Scope } from './scope.ts';
-import type { Source } from './source.ts';
+import type { Agreement, Part, Source } from './source.ts';
 
 function estimatedSamples({ parts }: Source): number {
   return parts.reduce((sum, part) => sum + part.samples, 0);
@@ -85,4 +85,52 @@ export function summaryLines({ counts, resumed, elapsedMs }: Outcome, findings: 
   const ahead = Math.ceil(future + findings.future);
   if (ahead > 0) lines.push(`Skipped about ${counted(ahead, 'sample')} with timestamps in the future.`);
   return lines;
+}
+
+/** Of each part. Only those of a server have one. */
+type Agreements = ReadonlyMap<Part, Agreement | undefined>;
+
+/** Why the cluster does not have all selected samples. `missing` are those that were read but are not stored. */
+export function failureLines(
+  missing: ReadonlyMap<Part, number>,
+  agreements: Agreements,
+  scope: Scope,
+): string[] {
+  const lines = [...missing].map(
+    ([{ name }, count]) =>
+      `the cluster lacks ${counted(count, 'sample')} of ${name}. Check its size retention and its logs.`,
+  );
+  for (const [{ name }, agreement] of agreements) {
+    if (agreement?.difference !== undefined)
+      lines.push(
+        `in ${name}, ${agreement.difference}. Run the same command again to read that period once more.`,
+      );
+  }
+  const expired = expiredOf(scope);
+  if (expired !== undefined && scope.cluster.nowMs - expired.minMs > keptMsMax(expired.retentionMs)) {
+    const retention = formatDuration(expired.retentionMs);
+    lines.push(
+      `the samples from about ${shownTime(expired.minMs)} to ${shownTime(expired.maxMs)} are not imported, because the cluster's retention is ${retention}. ` +
+        `Set --storage.tsdb.retention.time=${expired.neededDays}d or more on every node and import again, or exclude them with --start=${retention}.`,
+    );
+  }
+  return lines.map((line) => `Verification failed: ${line}`);
+}
+
+export function successLines(
+  samples: number,
+  agreements: Agreements,
+  { closedMs }: Source,
+  findings: Findings,
+): string[] {
+  const verified = `Verified ${counted(samples, 'sample')}`;
+  if (findings.damage.size > 0) return [`${verified} in the cluster, but the import is incomplete.`];
+  const lines = [`${verified}: none is missing in the cluster.`];
+  if (closedMs === undefined || closedMs < findings.minMs) return lines;
+  const total = (field: 'counted' | 'received'): number =>
+    agreements.values().reduce((sum, one) => sum + (one?.[field] ?? 0), 0);
+  return [
+    ...lines,
+    `Up to ${shownTime(Math.min(closedMs, findings.maxMs))}, the source counts ${counted(total('counted'), 'sample')} and the import received ${grouped(total('received'))}, without staleness markers.`,
+  ];
 }

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { errorText } from '../../../lib/base/index.ts';
-import type { Part } from './source.ts';
+import type { Agreement, HistoryStart, Part } from './source.ts';
 
 /** What the cluster has acknowledged of one part. */
 export interface Tally {
@@ -17,13 +17,26 @@ export interface Tally {
   maxMs: number;
   /** Found while reading those groups: where, and why. */
   damage: [string, string][];
+  /** Absent unless the part was downloaded from a server. */
+  agreement?: Agreement | undefined;
 }
 
 export function emptyTally(): Tally {
-  return { groups: 0, samples: 0, minMs: Number.MAX_SAFE_INTEGER, maxMs: 0, damage: [] };
+  return {
+    groups: 0,
+    samples: 0,
+    minMs: Number.MAX_SAFE_INTEGER,
+    maxMs: 0,
+    damage: [],
+    agreement: undefined,
+  };
 }
 
+const startKey = 'start';
+
 export class ResumeFile {
+  /** Where a server's history began when the first run looked. */
+  start: HistoryStart | undefined;
   readonly #path: string;
   readonly #tallies = new Map<string, Tally>();
   readonly #warn: (text: string) => void;
@@ -34,8 +47,11 @@ export class ResumeFile {
     this.#path = join(directory, `import-${digest(JSON.stringify(command))}.json`);
     this.#warn = warn;
     try {
-      for (const [key, tally] of JSON.parse(readFileSync(this.#path, 'utf8')))
-        if (isTally(tally)) this.#tallies.set(key, tally);
+      for (const [key, value] of JSON.parse(readFileSync(this.#path, 'utf8'))) {
+        if (key === startKey && Number.isFinite(value.oldestMs + value.atMs)) this.start = value;
+        // A period whose counts differed is downloaded again.
+        else if (isTally(value) && value.agreement?.difference === undefined) this.#tallies.set(key, value);
+      }
     } catch {
       // Without a usable file, the import starts from the beginning, which gives the same result.
     }
@@ -54,7 +70,8 @@ export class ResumeFile {
     const temporary = `${this.#path}.${process.pid}`;
     try {
       mkdirSync(dirname(this.#path), { recursive: true });
-      writeFileSync(temporary, JSON.stringify([...this.#tallies].filter(([, { groups }]) => groups > 0)));
+      const begun = [...this.#tallies].filter(([, { groups }]) => groups > 0);
+      writeFileSync(temporary, JSON.stringify([...begun, ...(this.start ? [[startKey, this.start]] : [])]));
       renameSync(temporary, this.#path);
     } catch (error) {
       this.#isWritable = false;

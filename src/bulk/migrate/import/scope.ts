@@ -10,7 +10,7 @@ import {
   matchesAll,
   parseFloatText,
 } from '../../../lib/model/index.ts';
-import { parseSelector } from '../../../lib/promql/index.ts';
+import { parseSelector, quote } from '../../../lib/promql/index.ts';
 import type { ClusterInfo } from '../../../storage/transfer/index.ts';
 import type { Findings } from './findings.ts';
 import { groupCount } from './source.ts';
@@ -35,6 +35,8 @@ export interface Destination {
 /** How far ahead of its clock the cluster accepts samples. */
 const futureMs = 600_000;
 const numericLabels = ['le', 'quantile'];
+/** Where the findings place the series that are skipped for their labels. */
+export const invalidSeries = 'series with invalid labels';
 
 export class Scope {
   readonly findings: Findings;
@@ -81,11 +83,9 @@ export class Scope {
   admit(labels: Labels): Labels | undefined {
     if (this.matchers.length > 0 && !this.matchers.some((matchers) => matchesAll(matchers, labels)))
       return undefined;
-    if (!isCanonical(labels)) {
-      this.findings.onDamage(
-        'series with invalid labels',
-        `label names are missing, repeated or unsorted in ${labels}`,
-      );
+    const fault = faultOf(labels);
+    if (fault !== undefined) {
+      this.findings.onDamage(invalidSeries, fault);
       return undefined;
     }
     if (
@@ -159,11 +159,17 @@ export function shareOf(range: TimeRange, minMs: number, maxMs: number): number 
   return (Math.min(range.maxMs, maxMs) - Math.max(range.minMs, minMs) + 1) / (range.maxMs - range.minMs + 1);
 }
 
-function isCanonical({ flat }: Labels): boolean {
+/** Why the cluster cannot store a series with these labels. */
+function faultOf(labels: Labels): string | undefined {
+  const { flat } = labels;
+  let isCanonical = flat.length > 0;
   for (let i = 0; i < flat.length; i += 2) {
-    if (compareBytes(flat[i - 2] ?? '', flat[i] as string) >= 0) return false;
+    const [name, value] = [flat[i] as string, flat[i + 1] as string];
+    if (!name.isWellFormed() || !value.isWellFormed())
+      return `the label ${quote(name)}=${quote(value)} of ${quote(labels.metricName)} is not valid UTF-8`;
+    isCanonical &&= compareBytes(flat[i - 2] ?? '', name) < 0;
   }
-  return flat.length > 0;
+  return isCanonical ? undefined : `label names are missing, repeated or unsorted in ${labels}`;
 }
 
 /** Spells `le` and `quantile` as Prometheus 3 does when it scrapes. The same object if nothing changes. */

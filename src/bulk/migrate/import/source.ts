@@ -6,6 +6,14 @@ export const dayMs = 86_400_000;
 /** A series' group is its shard modulo this. */
 export const groupCount = 128;
 
+/** How a server's own count of some samples compares with those that it has sent. Neither includes staleness markers. */
+export interface Agreement {
+  counted: number;
+  received: number;
+  /** Describes the first request for which they differ. */
+  difference: string | undefined;
+}
+
 /** One or several days of blocks or of a file, or the head. */
 export interface Part {
   readonly name: string;
@@ -16,9 +24,15 @@ export interface Part {
   /** An estimate. */
   readonly samples: number;
   /** If present, makes the part readable until another is fetched. `onProgress` receives a description of how far it is. */
-  readonly fetch?: (onProgress: (activity: string) => void) => Promise<void>;
+  readonly fetch?: (onProgress: (activity: string) => void) => Promise<Agreement | undefined>;
   /** Can be called again. The columns are valid until the next series. */
   read(group: number): Iterable<SeriesColumns>;
+}
+
+/** At `atMs`, a server listed series shortly after `oldestMs`. */
+export interface HistoryStart {
+  readonly oldestMs: number;
+  readonly atMs: number;
 }
 
 export interface Source {
@@ -30,6 +44,9 @@ export interface Source {
   readonly parts: readonly Part[];
   /** What the import will need, for the user. */
   readonly needs?: string;
+  /** For a server: where its history began, and up to when its samples are compared with its counts. */
+  readonly start?: HistoryStart | undefined;
+  readonly closedMs?: number;
   close(): void;
 }
 

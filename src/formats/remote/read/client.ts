@@ -3,6 +3,7 @@
 import { snappyCompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../lib/disk/index.ts';
 import {
+  decodeBytes,
   HistogramColumn,
   HistogramPacker,
   Labels,
@@ -81,20 +82,27 @@ function eachMessage(reader: ProtoReader, end: number, wanted: number, visit: (e
   eachField(reader, end, (tag) => tag === wanted && visit(reader.window(end)));
 }
 
-function readLabel(reader: ProtoReader, end: number): [string, string] {
+/** With `isLenient`, a label that is not UTF-8 is returned as a text that is not well-formed. */
+function readLabel(reader: ProtoReader, end: number, isLenient: boolean): [string, string] {
   const pair: [string, string] = ['', ''];
   eachField(reader, end, (tag) => {
     if (tag !== 0x0a && tag !== 0x12) return false;
-    const text = reader.text(reader.window(end));
-    if (text === undefined) throw new Error('a label is not valid UTF-8');
-    pair[tag === 0x0a ? 0 : 1] = text;
+    const [textEnd, start] = [reader.window(end), reader.at];
+    const text = reader.text(textEnd);
+    if (text === undefined && !isLenient) throw new Error('a label is not valid UTF-8');
+    pair[tag === 0x0a ? 0 : 1] = text ?? decodeBytes(Buffer.from(reader.bytes.subarray(start, textEnd)));
+    reader.seek(textEnd);
     return true;
   });
   return pair;
 }
 
 /** Decodes a snappy block of `ReadResponse`. Throws when it is malformed, or larger than `bytesMax` uncompressed. */
-export function* sampledSeries(body: Uint8Array, bytesMax: number): Generator<SeriesColumns> {
+export function* sampledSeries(
+  body: Uint8Array,
+  bytesMax: number,
+  isLenient = false,
+): Generator<SeriesColumns> {
   const reader = new ProtoReader(uncompressBody(body, bytesMax));
   const windows: [number, number][] = [];
   eachMessage(reader, reader.length, 0x0a, (resultEnd) =>
@@ -105,18 +113,18 @@ export function* sampledSeries(body: Uint8Array, bytesMax: number): Generator<Se
   );
   for (const [start, end] of windows) {
     reader.seek(start);
-    yield readSampled(reader, end);
+    yield readSampled(reader, end, isLenient);
   }
 }
 
 /** Floats and histograms are separate lists, so the samples may be out of order. */
-function readSampled(reader: ProtoReader, end: number): SeriesColumns {
+function readSampled(reader: ProtoReader, end: number, isLenient: boolean): SeriesColumns {
   const pairs: [string, string][] = [];
   const times: number[] = [];
   const words: number[] = [];
   let histograms: HistogramPacker | undefined;
   eachField(reader, end, (tag) => {
-    if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end)));
+    if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end), isLenient));
     if (tag === 0x12) return readSample(reader, reader.window(end), times, words);
     if (tag !== 0x22) return false;
     const histogram = readRemoteHistogram(reader, reader.window(end));
@@ -150,7 +158,11 @@ function readSample(reader: ProtoReader, end: number, times: number[], words: nu
 }
 
 /** Decodes a stream of `ChunkedReadResponse` frames. A series may continue in the next frame. Throws when it is malformed. */
-export function* chunkedSeries(body: Uint8Array, frameBytesMax: number): Generator<ChunkedSeries> {
+export function* chunkedSeries(
+  body: Uint8Array,
+  frameBytesMax: number,
+  isLenient = false,
+): Generator<ChunkedSeries> {
   const reader = new ProtoReader(body);
   while (reader.at < reader.length) {
     const size = reader.unsigned(reader.length);
@@ -163,16 +175,16 @@ export function* chunkedSeries(body: Uint8Array, frameBytesMax: number): Generat
       throw new Error('a frame has a wrong checksum');
     reader.seek(start);
     const series: ChunkedSeries[] = [];
-    eachMessage(reader, end, 0x0a, (seriesEnd) => series.push(readChunked(reader, seriesEnd)));
+    eachMessage(reader, end, 0x0a, (seriesEnd) => series.push(readChunked(reader, seriesEnd, isLenient)));
     yield* series;
   }
 }
 
-function readChunked(reader: ProtoReader, end: number): ChunkedSeries {
+function readChunked(reader: ProtoReader, end: number, isLenient: boolean): ChunkedSeries {
   const pairs: [string, string][] = [];
   const chunks: ChunkedSeries['chunks'][number][] = [];
   eachField(reader, end, (tag) => {
-    if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end)));
+    if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end), isLenient));
     return tag === 0x12 && chunks.push(readChunk(reader, reader.window(end)));
   });
   return { labels: Labels.fromPairs(pairs), chunks };

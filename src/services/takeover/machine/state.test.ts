@@ -2,7 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Random, seededRandom } from '../../../lib/base/index.ts';
 import { activeOn, eventsOf, isCutOff, type NodeView, type Observation } from './observations.ts';
-import { isSameHolder, next, silenceMaxMs, type TakeoverEvent, type TakeoverState } from './state.ts';
+import {
+  isSameHolder,
+  lateFromMs,
+  next,
+  silenceMaxMs,
+  type TakeoverEvent,
+  type TakeoverState,
+} from './state.ts';
 
 const url = 'http://prometheus:9090';
 const [second, hour] = [1000, 3_600_000];
@@ -244,4 +251,32 @@ test('the history of two servers is complete with two inherited directories', ()
   const one = after(begun(url, 'http://shard-1'), read('a'));
   assert.ok(one.sources.every(({ missing }) => missing !== undefined));
   assert.ok(after(one, read('b')).sources.every(({ missing }) => missing === undefined));
+});
+
+test('a check goes as far back as the server can have accepted samples since the previous one', () => {
+  const intake = { newestMs: startMs, outOfOrderWindowMs: 24 * hour, outOfOrderMark: 'a' };
+  const later = { ...intake, newestMs: startMs + hour };
+  assert.equal(lateFromMs(intake, later), startMs - hour, 'no sample was out of order');
+  assert.equal(lateFromMs(intake, { ...later, outOfOrderMark: 'b' }), startMs - 24 * hour);
+  assert.equal(
+    lateFromMs(intake, { ...later, outOfOrderMark: 'b', outOfOrderWindowMs: 0 }),
+    startMs - 24 * hour,
+  );
+  assert.equal(
+    lateFromMs({ ...intake, newestMs: startMs - 9 * hour }, later),
+    startMs - 10 * hour,
+    'it was idle',
+  );
+});
+
+test('a takeover that release 0.10.0 began is checked from its beginning', () => {
+  const committed = `{"beganMs":${startMs},"directories":{},"scrapedJobs":["node"],"report":{"obstacles":[]},
+    "sources":[{"url":"${url}","followedMs":${startMs + 5 * hour},"seenMs":${startMs + 5 * hour}}],
+    "active":{"sinceMs":${startMs + hour},"cause":"complete"},"recordedGaps":"[]"}`;
+  const intake = { newestMs: startMs + 5 * hour, outOfOrderWindowMs: 24 * hour, outOfOrderMark: 'a' };
+  const [source] =
+    next(JSON.parse(committed), { type: 'checked', beganMs: startMs, url, intake })?.sources ?? [];
+  assert.ok(source?.intake);
+  assert.equal(source.checkedMs, undefined);
+  assert.equal(lateFromMs(source.intake, intake), startMs - 24 * hour);
 });

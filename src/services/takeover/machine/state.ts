@@ -13,6 +13,8 @@ export const heartbeatMs = 10_000;
 export const overlapMs = 300_000;
 /** A longer time since the last import is imported as history: newest first, and with progress. */
 const followMaxMs = 3_600_000;
+/** Prometheus accepts a sample that is this much older than its newest, also without an out-of-order window. */
+export const backlogMs = 3_600_000;
 /** Keeps the entry small. The series of further jobs are compared with the stored ones only until the takeover. */
 const jobsMax = 2_000;
 
@@ -28,6 +30,15 @@ export interface Holder {
   readonly startedAtMs: number;
 }
 
+/** What decides how old a sample may be that a server accepts from now on. */
+export interface Intake {
+  /** Its newest sample, or the present if that is earlier or unknown. It is 0 without any sample. */
+  readonly newestMs: number;
+  readonly outOfOrderWindowMs: number;
+  /** Changes with each out-of-order sample that it accepts. Absent if that is unknown. */
+  readonly outOfOrderMark?: string | undefined;
+}
+
 /** A server that `--take-over` names. */
 export interface Source {
   readonly url: string;
@@ -39,6 +50,12 @@ export interface Source {
   readonly missing?: Range | undefined;
   /** All series are imported from the end of the history to this time. */
   readonly followedMs: number;
+  /** While history is missing: at `atMs`, the server had samples from about `oldestMs` on. */
+  readonly start?: { readonly oldestMs: number; readonly atMs: number } | undefined;
+  /** Every sample that it had accepted by this time is imported, however late it came, except for the missing history. */
+  readonly checkedMs?: number | undefined;
+  /** At `checkedMs`, or else before the first read. */
+  readonly intake?: Intake | undefined;
 }
 
 export type Cause = 'complete' | 'source_lost' | 'forced';
@@ -80,6 +97,8 @@ export interface TakeoverState {
   readonly report: Report;
   /** Of the source with the oldest samples. No later attempt imports them, so it outlasts this one. */
   readonly skipped?: Skipped | undefined;
+  /** Describes the first series that the cluster could not store. */
+  readonly damage?: string | undefined;
   /** The missing history as it was last written to the list of gaps, so that a gap that an operator has accepted stays away. */
   readonly recordedGaps?: string | undefined;
 }
@@ -92,9 +111,13 @@ export type ImportEvent =
       readonly url: string;
       readonly range: Range;
       readonly oldestMs: number;
+      readonly start?: Source['start'];
       readonly skipped?: Skipped | undefined;
     }
   | { readonly type: 'followed'; readonly url: string; readonly range: Range }
+  /** Without `checkedMs`, it gives the intake before the first read. */
+  | { readonly type: 'checked'; readonly url: string; readonly intake: Intake; readonly checkedMs?: number }
+  | { readonly type: 'damaged'; readonly damage: string }
   | { readonly type: 'surveyed'; readonly scrapedJobs: readonly string[]; readonly isVersion2?: boolean }
   | { readonly type: 'reported'; readonly report: Report }
   | { readonly type: 'gapsRecorded'; readonly gaps: string }
@@ -212,15 +235,17 @@ function changed(state: TakeoverState, event: Exclude<TakeoverEvent, { type: 'cl
 function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
   switch (event.type) {
     case 'imported':
-      return withSource(withSkipped(state, event.skipped), event.url, (source) =>
-        imported(source, event.range, event.oldestMs),
-      );
+      return withSource(withSkipped(state, event.skipped), event.url, (source) => imported(source, event));
     case 'followed': {
       const { minMs, maxMs } = event.range;
       return withSource(state, event.url, (source) =>
         minMs <= source.followedMs && maxMs > source.followedMs ? { ...source, followedMs: maxMs } : source,
       );
     }
+    case 'checked':
+      return withSource(state, event.url, (source) => checked(source, event, state.beganMs));
+    case 'damaged':
+      return { ...state, damage: state.damage ?? event.damage };
     case 'surveyed': {
       const scrapedJobs = [...new Set([...state.scrapedJobs, ...event.scrapedJobs])].slice(0, jobsMax);
       return { ...state, scrapedJobs, isVersion2: state.isVersion2 || event.isVersion2 || undefined };
@@ -235,7 +260,9 @@ function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
       const directories = { ...state.directories, [event.node]: event.modifiedMs };
       // Nothing tells whose directory it was, so the history of several servers needs as many directories.
       const isWhole = Object.keys(directories).length >= state.sources.length;
-      const sources = state.sources.map((source) => (isWhole ? { ...source, missing: undefined } : source));
+      const sources = state.sources.map((source) =>
+        isWhole ? { ...source, missing: undefined, start: undefined } : source,
+      );
       return { ...withSkipped(state, event.skipped), directories, sources, reader: undefined };
     }
   }
@@ -259,11 +286,37 @@ const activated = (state: TakeoverState, cause: Cause, sinceMs: number): Takeove
   state.active === undefined ? { ...state, active: { sinceMs, cause } } : state;
 
 /** `range` is stored now, and the server has nothing before `oldestMs`. */
-function imported(source: Source, range: Range, oldestMs: number): Source {
+function imported(
+  source: Source,
+  { range, oldestMs, start }: Extract<ImportEvent, { type: 'imported' }>,
+): Source {
   const { missing } = source;
   if (missing === undefined || range.maxMs < missing.maxMs) return source;
   const left = { minMs: Math.max(missing.minMs, oldestMs), maxMs: Math.min(missing.maxMs, range.minMs - 1) };
-  return { ...source, missing: left.minMs <= left.maxMs ? left : undefined };
+  if (left.minMs > left.maxMs) return { ...source, missing: undefined, start: undefined };
+  return { ...source, missing: left, start: source.start ?? start };
+}
+
+function checked(
+  source: Source,
+  { intake, checkedMs }: Extract<ImportEvent, { type: 'checked' }>,
+  beganMs: number,
+): Source {
+  if (checkedMs !== undefined)
+    return checkedMs > (source.checkedMs ?? 0) ? { ...source, intake, checkedMs } : source;
+  if (source.intake !== undefined) return source;
+  if (source.followedMs === source.missing?.maxMs && source.missing.minMs === 0) return { ...source, intake };
+  // Release 0.10.0 has read from the server without noting its intake, so any late sample may have come since.
+  const newestMs = Math.min(intake.newestMs, beganMs);
+  return { ...source, intake: { newestMs, outOfOrderWindowMs: intake.outOfOrderWindowMs } };
+}
+
+/** The oldest sample that a server can have accepted between two looks at its intake. Infinite if it has no samples. */
+export function lateFromMs(before: Intake, after: Intake): number {
+  if (after.newestMs === 0) return Number.POSITIVE_INFINITY;
+  const wasInOrder = before.outOfOrderMark !== undefined && before.outOfOrderMark === after.outOfOrderMark;
+  const windowMs = wasInOrder ? 0 : Math.max(before.outOfOrderWindowMs, after.outOfOrderWindowMs);
+  return Math.max(0, Math.min(before.newestMs, after.newestMs) - Math.max(backlogMs, windowMs));
 }
 
 function seen(

@@ -1,8 +1,8 @@
 /** The messages between the control thread and an import thread. */
 import type { RuleGroupConfig } from '../../../alerts/rules/index.ts';
-import type { ServerSettings } from '../../../bulk/migrate/index.ts';
+import type { HistoryStart, ServerSettings } from '../../../bulk/migrate/index.ts';
 import type { EntryUpdate, KeyedEntry } from '../../../cluster/index.ts';
-import type { Range, Skipped } from '../machine/state.ts';
+import type { Intake, Range, Skipped } from '../machine/state.ts';
 import type { SeamSettings } from './seam_filter.ts';
 import type { SourceSize, Survey } from './server_state.ts';
 
@@ -20,6 +20,8 @@ export interface CopyRequest {
   /** Default: all series. */
   readonly selectors?: readonly string[] | undefined;
   readonly seam: SeamSettings;
+  /** For the history of a server, which is compared with the server's counts and with its `start`. */
+  readonly verification?: { readonly start: HistoryStart | undefined };
   /** For the advice on skipped history. */
   readonly unscrapedUntilMs?: number | undefined;
 }
@@ -29,6 +31,9 @@ export interface CopyProgress {
   readonly completeFromMs: number;
   readonly oldestMs: number;
   readonly share: number;
+  readonly start?: HistoryStart | undefined;
+  /** The first of the result's. */
+  readonly damage?: string | undefined;
   readonly skipped?: Skipped | undefined;
   /** Why the cluster does not take or give samples at present, such as a shard without an owner. */
   readonly retryReason?: string;
@@ -38,8 +43,12 @@ export interface CopyResult {
   readonly sharedJobs: readonly string[];
   readonly unsharedMetrics: readonly string[];
   readonly unsharedJobs: readonly string[];
-  /** The files that could not be read. */
+  /** The files that could not be read, and the series that could not be stored. */
   readonly damage: readonly string[];
+  /** With `verification`: the samples that the server has counted, and those that it has sent. */
+  readonly agreement?: { readonly counted: number; readonly received: number };
+  /** Set if the copy has stopped because the server has lost history. */
+  readonly loss?: string;
 }
 
 export interface AlertsRequest {
@@ -55,6 +64,7 @@ export interface Tasks {
   copy(request: CopyRequest, onProgress: (progress: CopyProgress) => void): Promise<CopyResult>;
   survey(url: string): Promise<Survey>;
   size(url: string): Promise<SourceSize>;
+  intake(url: string): Promise<Intake>;
   /** Returns the updates that make the saved alerts those of the servers. */
   alerts(request: AlertsRequest): Promise<EntryUpdate[]>;
 }

@@ -1,7 +1,11 @@
 /** Reads a Prometheus' targets, rules and size from its HTTP API. */
 import type { CopiedRule } from '../../../alerts/state/index.ts';
-import { SourceError, type SourceServer } from '../../../bulk/migrate/index.ts';
+import { SourceError, type SourceServer, serverConfigOf } from '../../../bulk/migrate/index.ts';
 import { parseFloatText } from '../../../lib/model/index.ts';
+import type { Intake } from '../machine/state.ts';
+
+/** The out-of-order window of a server that does not show its configuration. Nothing but the retention limits it. */
+const unknownWindowMs = Number.MAX_SAFE_INTEGER;
 
 type Server = Pick<SourceServer, 'data' | 'text'>;
 type Texts = Readonly<Record<string, string>>;
@@ -147,8 +151,28 @@ export async function alertingRulesOf(server: Server, signal: AbortSignal): Prom
 
 /** The size of the compressed samples, without the WAL. A metric that the server lacks counts as 0. */
 export async function sizeOf(server: Server, signal: AbortSignal): Promise<SourceSize> {
-  const lines = (await server.text('/metrics', signal)).split('\n');
-  const value = (name: string): number =>
-    Number(lines.find((line) => line.startsWith(`prometheus_tsdb_${name} `))?.split(' ')[1] ?? 0);
+  const text = await server.text('/metrics', signal);
+  const value = (name: string): number => valuesOf(text, `prometheus_tsdb_${name}`)[0] ?? 0;
   return { bytes: value('storage_blocks_bytes'), oldestMs: value('lowest_timestamp') };
 }
+
+export async function intakeOf(server: Server, nowMs: number, signal: AbortSignal): Promise<Intake> {
+  const config = await serverConfigOf(server, signal);
+  const text = await server.text('/metrics', signal).catch((error: unknown) => {
+    // A proxy may hide it.
+    if (error instanceof SourceError && error.kind === 'fatal') return '';
+    throw error;
+  });
+  const [newestMs = nowMs] = valuesOf(text, 'prometheus_tsdb_head_max_time');
+  const [started] = valuesOf(text, 'process_start_time_seconds');
+  const appended = valuesOf(text, 'prometheus_tsdb_head_out_of_order_samples_appended_total');
+  return {
+    newestMs: Math.max(0, Math.min(nowMs, newestMs)),
+    outOfOrderWindowMs: config?.outOfOrderWindowMs ?? unknownWindowMs,
+    outOfOrderMark:
+      started === undefined || appended.length === 0 ? undefined : [started, ...appended].join(),
+  };
+}
+
+const valuesOf = (text: string, name: string): number[] =>
+  Array.from(text.matchAll(new RegExp(`^${name}(?:\\{.*\\})? (\\S+)`, 'gm')), ([, value]) => Number(value));

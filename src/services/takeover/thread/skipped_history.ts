@@ -1,8 +1,7 @@
 /** Decides whether the operator is told of history that is older than the cluster's retention. */
-import { type Expired, shownTime } from '../../../bulk/migrate/index.ts';
+import { type Expired, keptMsMax, shownTime } from '../../../bulk/migrate/index.ts';
 import { formatDuration } from '../../../lib/model/index.ts';
 import type { Skipped } from '../machine/state.ts';
-import { keptMsMax } from '../obstacles.ts';
 
 /**
  * Undefined if a Prometheus with the cluster's retention would have that history too. `ranMs` is when Prometheus last ran.

@@ -2,12 +2,12 @@
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
-import { copyHistory, SourceServer } from '../../../bulk/migrate/index.ts';
+import { copyHistory, LostHistoryError, SourceServer } from '../../../bulk/migrate/index.ts';
 import { systemClock as clock, errorText } from '../../../lib/base/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../storage/transfer/index.ts';
 import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
 import { SeamFilter } from './seam_filter.ts';
-import { alertingRulesOf, sizeOf, surveyOf } from './server_state.ts';
+import { alertingRulesOf, intakeOf, sizeOf, surveyOf } from './server_state.ts';
 import { skippedHistory } from './skipped_history.ts';
 
 const apiDeadlineMs = 30_000;
@@ -41,7 +41,7 @@ function serverAt(url: string, use: 'samples' | 'api'): SourceServer {
 }
 
 const tasks: Tasks = {
-  async copy({ from, range, selectors, seam, unscrapedUntilMs }, onProgress) {
+  async copy({ from, range, selectors, seam, verification, unscrapedUntilMs }, onProgress) {
     let last: CopyProgress = { completeFromMs: range.maxMs + 1, oldestMs: 0, share: 0 };
     const api = new ClusterApi([connection], {
       clock,
@@ -49,10 +49,12 @@ const tasks: Tasks = {
     });
     const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs());
     const ranMs = 'url' in from ? clock.nowMs() : from.modifiedMs;
-    const { damage } = await copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
+    const copied = copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
       api,
       range,
       selectors: selectors ?? [],
+      isUnverified: verification === undefined,
+      start: verification?.start,
       filter: (series, period) => filter.filter(series, period),
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
@@ -61,15 +63,24 @@ const tasks: Tasks = {
         onProgress(last);
       },
     });
+    const outcome = await copied.then(
+      ({ damage, agreement }) => ({ damage, agreement }),
+      (error: unknown) => {
+        if (error instanceof LostHistoryError) return { damage: [], loss: error.message };
+        throw error;
+      },
+    );
     return {
       sharedJobs: [...filter.sharedJobs],
       unsharedMetrics: [...filter.unsharedMetrics],
       unsharedJobs: [...filter.unsharedJobs],
-      damage,
+      ...outcome,
     };
   },
   survey: (url) => surveyOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
   size: (url) => sizeOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
+  intake: (url) =>
+    intakeOf(serverAt(url, 'api'), Math.floor(clock.nowMs()), AbortSignal.timeout(apiDeadlineMs)),
   async alerts({ urls, ...own }) {
     const signal = AbortSignal.timeout(apiDeadlineMs);
     const servers = await Promise.all(urls.map((url) => alertingRulesOf(serverAt(url, 'api'), signal)));

@@ -45,7 +45,7 @@ const oldSamples = async ({ url }: TestNode) =>
   (await query(url, 'count_over_time(old[50d])')).data.result[0]?.value?.[1];
 
 const logged = (node: TestNode): string[] =>
-  node.logLines().filter((line) => line.includes('--storage.tsdb.retention.time'));
+  node.logLines().filter((line) => line.includes('takeover skipped'));
 
 async function checkTold(node: TestNode): Promise<void> {
   assert.equal(await oldSamples(node), '1');
@@ -88,7 +88,9 @@ test('a forced takeover names the history that it skips, and an import adds it l
   await checkImport(nodes, forced, takeOver, ['remote-read', server.url]);
 });
 
-test('skipped history is named if a proxy hides /metrics, and raises no alert', { skip }, async (context) => {
+test('the default retention blocks also if a proxy hides /metrics, and a chosen one raises no alert', {
+  skip,
+}, async (context) => {
   const { nodes, server } = await prepare(context, 40);
   const proxy = await serve(context, (incoming, response) => {
     const { url, method, headers } = incoming;
@@ -98,7 +100,12 @@ test('skipped history is named if a proxy hides /metrics, and raises no alert', 
     );
     incoming.pipe(forwarded.on('error', () => response.destroy()));
   });
-  const node = await nodes.start({ name: 'node', flags: [`--take-over=http://${proxy}`] });
+  const takeOver = `--take-over=http://${proxy}`;
+  const forgetful = await nodes.start({ name: 'node', flags: [takeOver] });
+  await forgetful.waitFor('is blocked', () => forgetful.hasProblem('takeover_blocked'));
+  await forgetful.stop();
+  const flags = [takeOver, '--storage.tsdb.retention.time=15d'];
+  const node = await nodes.add({ name: 'node', flags }, forgetful.ports).restart();
   await reaches(node, 'following');
   await checkTold(node);
   await node.waitFor('has no problem', async () => (await node.view()).verdict.problems.length === 0);

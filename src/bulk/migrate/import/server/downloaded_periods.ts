@@ -2,19 +2,22 @@
 import { damageText, type TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import { type SeriesColumns, seriesWithin } from '../../../../lib/model/index.ts';
 import type { Scope } from '../scope.ts';
+import type { Agreement } from '../source.ts';
 import { spillBytesDefault } from '../spill.ts';
 import { DownloadedSeries } from './downloaded_series.ts';
 import type { Downloader } from './downloader.ts';
+import type { Verifier } from './verifier.ts';
 
 interface Download {
   readonly series: DownloadedSeries;
   readonly abort: AbortController;
-  readonly done: Promise<void>;
+  readonly done: Promise<Agreement>;
   onProgress?: ((share: number) => void) | undefined;
 }
 
 export class DownloadedPeriods {
   readonly #downloader: Downloader;
+  readonly #verifier: Verifier | undefined;
   readonly #scope: Scope;
   readonly #signal: AbortSignal;
   readonly #directory: string | undefined;
@@ -22,11 +25,13 @@ export class DownloadedPeriods {
 
   constructor(
     downloader: Downloader,
+    verifier: Verifier | undefined,
     scope: Scope,
     signal: AbortSignal,
     temporaryDirectory: string | undefined,
   ) {
     this.#downloader = downloader;
+    this.#verifier = verifier;
     this.#scope = scope;
     this.#signal = signal;
     this.#directory = temporaryDirectory;
@@ -37,14 +42,15 @@ export class DownloadedPeriods {
     range: TimeRange,
     next: TimeRange | undefined,
     onProgress: (share: number) => void,
-  ): Promise<void> {
+  ): Promise<Agreement> {
     for (const other of this.#downloads.keys()) if (other !== range && other !== next) this.#drop(other);
     // Only one download runs at a time.
     if (!this.#downloads.has(range)) this.close();
     const download = this.#start(range);
     download.onProgress = onProgress;
-    await download.done;
+    const agreement = await download.done;
     if (next !== undefined) this.#start(next);
+    return agreement;
   }
 
   *read(range: TimeRange, group: number): Generator<SeriesColumns> {
@@ -68,7 +74,9 @@ export class DownloadedPeriods {
     const series = new DownloadedSeries(this.#scope, spillBytesDefault, this.#directory);
     const abort = new AbortController();
     const signal = AbortSignal.any([this.#signal, abort.signal]);
-    const done = this.#downloader.download(range, series, signal, (share) => download.onProgress?.(share));
+    const done = this.#downloader.download(range, series, this.#verifier, signal, (share) =>
+      download.onProgress?.(share),
+    );
     // The failure is reported when the period is fetched.
     done.catch(() => undefined);
     const download: Download = { series, abort, done };

@@ -8,6 +8,8 @@ import {
   seriesWithin,
   setNormalNaN,
 } from '../../../../lib/model/index.ts';
+import type { Findings } from '../findings.ts';
+import { invalidSeries } from '../scope.ts';
 import { histogramsOfJson, type JsonHistogram } from './json_histograms.ts';
 import { type Points, takePoints } from './json_points.ts';
 import {
@@ -33,12 +35,12 @@ export class InstantQuery implements Protocol {
   readonly name = 'queries';
   readonly requestSamples = 500_000;
   readonly #server: SourceServer;
-  readonly #warnings: Set<string>;
+  readonly #findings: Findings;
 
-  constructor(server: SourceServer, warnings: Set<string>) {
+  constructor(server: SourceServer, findings: Findings) {
     this.#server = server;
-    this.#warnings = warnings;
-    warnings.add(
+    this.#findings = findings;
+    findings.warnings.add(
       'Queries return no staleness markers, so a series that has ended stays in query results for five more minutes. Remote read keeps them.',
     );
   }
@@ -67,11 +69,32 @@ export class InstantQuery implements Protocol {
     );
     const { resultType, result } = (data ?? {}) as { resultType?: string; result?: JsonSeries[] | null };
     if (resultType !== 'matrix') throw this.#invalid(`the result has the type ${resultType}, not matrix`);
-    for (const series of result ?? []) {
+    for (const series of this.#keptApart(result ?? [])) {
       // Samples that the next request returns too would have to be sorted out.
       for (const columns of this.#columnsOf(series, lists))
         sink.columns(seriesWithin(columns, range.minMs, range.maxMs));
     }
+  }
+
+  /**
+   * Go's JSON encoders replace bytes that are not UTF-8 by U+FFFD, so different series can arrive with the same labels.
+   * Those are marked as invalid again, and the import skips and reports them.
+   */
+  #keptApart(all: readonly JsonSeries[]): readonly JsonSeries[] {
+    const suspects = all.filter(({ metric }) => JSON.stringify(metric)?.includes('\ufffd'));
+    const groups = Map.groupBy(suspects, ({ metric }) => JSON.stringify(metric));
+    const merged = new Set([...groups.values()].filter(({ length }) => length > 1).flat());
+    if (merged.size === 0) return all;
+    const marked = (text: string): string => text.replaceAll('\ufffd', '\udcff');
+    return all.map((series) => {
+      if (!merged.has(series)) return series;
+      const text = JSON.stringify(series.metric);
+      this.#findings.onDamage(
+        invalidSeries,
+        `several series arrive as ${text}, because their labels are not valid UTF-8`,
+      );
+      return { ...series, metric: JSON.parse(marked(text)) };
+    });
   }
 
   #columnsOf(
@@ -85,7 +108,7 @@ export class InstantQuery implements Protocol {
         ...(typeof values === 'number' ? (lists[values] as Points) : pointsOf(values)),
       };
       if (histograms.length === 0) return [floats];
-      this.#warnings.add(
+      this.#findings.warnings.add(
         'Queries return only the populated buckets of a native histogram. Its schema is derived from their bounds, and a gauge histogram becomes a counter.',
       );
       const samples = new Samples();

@@ -5,6 +5,8 @@ import type { EncodedChunk } from '../series_sorter.ts';
 
 /** Takes samples in any order. It may be given the same samples again, and samples outside the requested range. */
 export interface SeriesSink {
+  /** The response to this request of the read begins. It replaces an earlier one, which had failed. */
+  begin?(request: number): void;
   chunks(labels: Labels, chunks: readonly EncodedChunk[]): void;
   columns(series: SeriesColumns): void;
 }
@@ -33,5 +35,7 @@ export const formHeaders = { 'content-type': 'application/x-www-form-urlencoded'
 export const wholeResultParameters = { partial_response: 'false', deny_partial_response: '1' } as const;
 
 export const selectorOf = (matchers: readonly Matcher[]): string => `{${matchers.join(',')}}`;
+
+export const lengthOf = ({ minMs, maxMs }: TimeRange): number => maxMs + 1 - minMs;
 
 export const secondsOf = (timeMs: number): string => (timeMs / 1000).toFixed(3);

@@ -1,5 +1,4 @@
 /** Reads by Prometheus' remote read protocol: as streamed chunks where the server offers them, or else as samples. */
-import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
 import { chunkedSeries, encodeReadRequest, sampledSeries } from '../../../../formats/remote/index.ts';
 import { errorText, snappySize } from '../../../../lib/base/index.ts';
 import type { Reply } from '../../../../lib/http/index.ts';
@@ -22,15 +21,14 @@ export class RemoteRead implements Protocol {
   readonly name = 'remote read';
   readonly #server: SourceServer;
   readonly #external: ExternalLabels;
-  readonly #range: TimeRange;
-  #classes: Promise<SeriesClass[]> | undefined;
+  readonly #classes: readonly SeriesClass[];
   #isStreamed = false;
 
-  /** `external` are the labels to remove. `range` includes all that will be read. */
-  constructor(server: SourceServer, external: ExternalLabels, range: TimeRange) {
+  /** `external` are the labels to remove, and `ambiguous` the names of those that some series has of its own. */
+  constructor(server: SourceServer, external: ExternalLabels, ambiguous: ReadonlySet<string> = new Set()) {
     this.#server = server;
     this.#external = external;
-    this.#range = range;
+    this.#classes = seriesClasses(external, ambiguous);
   }
 
   /** A stream costs the server little memory. It is still kept to seconds, since Prometheus cannot truncate its head meanwhile. */
@@ -43,11 +41,10 @@ export class RemoteRead implements Protocol {
     sink: SeriesSink,
     signal: AbortSignal,
   ): Promise<void> {
-    this.#classes ??= seriesClasses(this.#server, this.#external, this.#range, signal);
     const own = given.map((matcher) =>
       Object.hasOwn(this.#external, matcher.name) ? onOwnLabel(matcher) : matcher,
     );
-    for (const { matchers, stored } of await this.#classes) {
+    for (const [request, { matchers, stored }] of this.#classes.entries()) {
       const body = encodeReadRequest({
         matchers: [...own, ...matchers],
         fromMs: range.minMs,
@@ -55,7 +52,10 @@ export class RemoteRead implements Protocol {
       });
       await this.#server.request(
         { path: '/api/v1/read', headers, body, isDivisible },
-        (reply) => this.#readerFor(reply, sink, stored),
+        (reply) => {
+          sink.begin?.(request);
+          return this.#readerFor(reply, sink, stored);
+        },
         signal,
       );
     }
@@ -66,7 +66,7 @@ export class RemoteRead implements Protocol {
     this.#isStreamed = type.startsWith('application/x-streamed-protobuf');
     if (this.#isStreamed) {
       return new FrameReader((frames) => {
-        for (const { labels, chunks } of decoded(chunkedSeries(frames, frameBytesMax), frames))
+        for (const { labels, chunks } of decoded(chunkedSeries(frames, frameBytesMax, true), frames))
           sink.chunks(stored(labels), chunks);
       });
     }
@@ -75,7 +75,7 @@ export class RemoteRead implements Protocol {
     return wholeBody((body) => {
       if (isTooLarge(body))
         throw new SourceError('limit', `the response is larger than ${wholeBodyBytesMax >> 20} MiB`);
-      for (const series of decoded(sampledSeries(body, wholeBodyBytesMax), body))
+      for (const series of decoded(sampledSeries(body, wholeBodyBytesMax, true), body))
         sink.columns({ ...series, labels: stored(series.labels) });
     });
   }

@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { seededRandom, systemClock } from '../../../../lib/base/index.ts';
 import { firstIdentity, secondIdentity } from '../../../../lib/http/testing/identities.ts';
-import { Labels, type SeriesColumns } from '../../../../lib/model/index.ts';
+import { Labels, type SeriesColumns, seriesWithin } from '../../../../lib/model/index.ts';
 import { addRaw, assertSameSamples, filtered, type RawSamples } from '../../testing/raw_samples.ts';
 import { noProgress, temporaryDirectory, testScope } from '../../testing/sources.ts';
 import { type Read, type StandInOptions, startStandIn } from '../../testing/stand_in.ts';
@@ -59,7 +59,7 @@ async function read(context: TestContext, protocol: ProtocolName, setup: Setup =
   writeFileSync(file, JSON.stringify(setup.settings ?? {}));
   const url = await startStandIn(context, setup.series ?? stored, setup);
   const server = new SourceServer(url, readServerSettings(file), {
-    clock: systemClock,
+    clock: { ...systemClock, nowMs: () => nowMs },
     version: 'test',
     retryForMs,
   });
@@ -73,7 +73,9 @@ async function read(context: TestContext, protocol: ProtocolName, setup: Setup =
   const samples: RawSamples = {};
   try {
     for (const part of source.parts) {
-      await part.fetch?.(() => undefined);
+      const { counted = 0, received = 0, difference } = (await part.fetch?.(() => undefined)) ?? {};
+      if (difference !== undefined) throw new Error(difference);
+      assert.equal(counted, received);
       const own: RawSamples = {};
       for (let group = 0; group < groupCount; group++)
         for (const series of part.read(group)) addRaw(own, series);
@@ -138,7 +140,7 @@ test('a request is repeated after 429, 5xx, a lost connection and an error in mi
       ({ body, response }: Read) => response.end(body.subarray(0, -5)),
     ];
     let reads = 0;
-    const onRead = (one: Read) => one.samples > 0 && reads++ % 2 === 0 && faults.shift()?.(one);
+    const onRead = (one: Read) => one.samples > 0 && reads++ % 3 !== 2 && faults.shift()?.(one);
     assertSameSamples(await read(context, protocol, { onRead }), expected);
     assert.equal(faults.length, 0);
   });
@@ -229,6 +231,138 @@ test('no history is lost if the label API silently reads only the end of a long 
     for (const one of series) addRaw(wanted, one);
     const scope = testScope({}, { nowMs, retentionMs: 365 * dayMs });
     assertSameSamples(await read(context, 'query', { series, scope, labelRangeMsMax: days * dayMs }), wanted);
+  }
+});
+
+const samplesOf = (series: readonly SeriesColumns[]): RawSamples => {
+  const samples: RawSamples = {};
+  for (const one of series) addRaw(samples, one);
+  return samples;
+};
+
+test('history and metrics that the label API does not list are imported', async (context) => {
+  const series = [seriesAged('old', 25, 20), seriesAged('other', 24, 21), seriesAged('new', 3, 0)];
+  const nothing: Setup['onLabels'] = (_, response) => response.end('{"status":"success","data":[]}');
+  for (const protocol of protocols) {
+    for (const setup of [{ labelRangeMsMax: 7 * dayMs }, { labelValuesMax: 1 }, { onLabels: nothing }]) {
+      const scope = testScope({}, { nowMs, retentionMs: 90 * dayMs });
+      assertSameSamples(await read(context, protocol, { series, scope, ...setup }), samplesOf(series));
+    }
+  }
+  const scope = testScope({}, { nowMs, retentionMs: 5 * dayMs });
+  await read(context, 'query', { series, scope, labelRangeMsMax: 7 * dayMs });
+  assert.match(warningsIn(scope), /Skipping the samples from about 2025-12-16T03:00:00Z/);
+});
+
+test('samples that the source counts but does not send are a difference, which names the time', async (context) => {
+  for (const [name, labelValuesMax, text] of [
+    ['b', Infinity, /counts [\d,]+ samples of a and 2 other metrics from 2026-01-10T0.* to .*, but sends/],
+    ['c', 1, /counts [\d,]+ samples of metrics that it does not list from 2026-01-10T0/],
+  ] as const) {
+    const onSelect: Setup['onSelect'] = (all) => all.filter(({ labels }) => labels.metricName !== name);
+    await assert.rejects(read(context, 'remote-read', { onSelect, labelValuesMax }), text);
+  }
+  let short = 0;
+  const onSelect: Setup['onSelect'] = (all) =>
+    (all[0]?.timestamps.length ?? 0) > 100 && short++ === 0 ? all.slice(1) : all;
+  assertSameSamples(await read(context, 'query', { onSelect }), expected);
+  assert.ok(short > 1, 'a read that was short once is repeated');
+});
+
+test('the counts of a server whose ranges include their start agree too', async (context) => {
+  assertSameSamples(await read(context, 'remote-read', { includesStart: true }), expected);
+});
+
+test('a source that loses its history during the import stops it', async (context) => {
+  const series = [...stored];
+  const onRead = ({ samples }: Read) => void (samples > 200 && series.splice(0));
+  await assert.rejects(
+    read(context, 'remote-read', { series, onRead }),
+    /has lost history: .* from about 2026-01-08T0[23]/,
+  );
+});
+
+test('the retention of the source may delete its oldest samples meanwhile', async (context) => {
+  const series = [...stored];
+  const kept = stored.map((one) => seriesWithin(one, startMs + 4 * 3_600_000, Infinity));
+  const onRead = ({ samples }: Read) => void (samples > 0 && series.splice(0, Infinity, ...kept));
+  assertSameSamples(await read(context, 'remote-read', { series, onRead }), samplesOf(kept));
+});
+
+test('a store that is down stops the import, if it has a part of the selected time', async (context) => {
+  // Thanos then asks only the other stores, and lists this one with its error.
+  const gateway = [seriesAged('a', 4, 1)];
+  const series = [seriesAged('b', 4, 0), ...gateway];
+  const store = {
+    name: 'gateway:10901',
+    lastError: null as string | null,
+    minTime: 0,
+    maxTime: nowMs - dayMs,
+  };
+  const stores = () => ({ store: [store], sidecar: [{ name: 'sidecar:10901', lastError: null }] });
+  const onRead = ({ samples }: Read): void => {
+    if (samples === 0 || store.lastError !== null) return;
+    series.pop();
+    store.lastError = 'connection refused';
+  };
+  await assert.rejects(
+    read(context, 'query', { series, stores, onRead }),
+    /its store gateway:10901, which is down: connection refused/,
+  );
+  const scope = testScope({ range: { minMs: nowMs - dayMs + 1, maxMs: Infinity } }, { nowMs });
+  assertSameSamples(
+    await read(context, 'query', { series, stores, scope }),
+    samplesOf([seriesAged('b', 1, 0)]),
+  );
+});
+
+test('a warning that no store has the requested time is an empty result', async (context) => {
+  const data = { resultType: 'matrix', result: [] };
+  const warnings = ['No StoreAPIs matched for this query'];
+  const onRead = ({ samples, response }: Read) =>
+    samples === 0 && response.end(JSON.stringify({ status: 'success', data, warnings }));
+  assertSameSamples(await read(context, 'query', { onRead, retryForMs: 0 }), expected);
+});
+
+test('a request on which the source drops the connection is divided', async (context) => {
+  const runs = protocols.map(async (protocol) => {
+    let drops = 0;
+    const onRead = ({ samples, response }: Read) => samples > 1000 && ++drops && response.destroy();
+    assertSameSamples(await read(context, protocol, { onRead, retryForMs: 2000 }), expected);
+    assert.ok(drops > 1);
+  });
+  await Promise.all(runs);
+});
+
+test('a source that refuses patterns of names is read by name, unless its list may be cut', async (context) => {
+  const scope = testScope({}, { nowMs });
+  assertSameSamples(await read(context, 'query', { refusesNamePatterns: true, scope }), expected);
+  assert.match(warningsIn(scope), /only the metrics that its label API lists/);
+  await assert.rejects(
+    read(context, 'query', { refusesNamePatterns: true, labelValuesMax: 2 }),
+    /only by name, and warns/,
+  );
+});
+
+test('series whose labels are not UTF-8 are reported, and never merged', async (context) => {
+  const shops = ['Ashop', 'Bshop'].map((shop) => ({
+    ...seriesAged('a', 1, 0),
+    labels: Labels.fromRecord({ __name__: 'sales', job: 'j', shop }),
+  }));
+  const raw = (text: string) => text.replace('Ashop', '\xf3shop').replace('Bshop', '\xf4shop');
+  const escaped = (text: string) => text.replace(/[AB]shop/g, '\\ufffdshop');
+  for (const [protocol, change, reason] of [
+    ['victoriametrics', raw, /the label "shop"="\\xf3shop" of "sales" is not valid UTF-8/],
+    ['query', raw, /"\\xf3shop"/],
+    ['query', escaped, /several series arrive as .*shop/],
+  ] as const) {
+    const scope = testScope({}, { nowMs });
+    const onRead = ({ body, response }: Read) => response.end(change(body.toString('latin1')), 'latin1');
+    assertSameSamples(
+      await read(context, protocol, { series: [...stored, ...shops], scope, onRead }),
+      expected,
+    );
+    assert.match([...scope.findings.damage.values()].join(), reason);
   }
 });
 

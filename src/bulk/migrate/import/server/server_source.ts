@@ -1,20 +1,25 @@
 /** A running server as the source of an import. */
 import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
-import { metricNameLabel } from '../../../../lib/model/index.ts';
+import { Matcher, MatchType } from '../../../../lib/model/index.ts';
 import { spanAt } from '../../../../storage/transfer/index.ts';
 import type { ProgressSink } from '../../progress.ts';
 import { periodsOf } from '../periods.ts';
 import type { Scope } from '../scope.ts';
-import { dayMs, groupCount, type Part, type Source } from '../source.ts';
+import { dayMs, groupCount, type HistoryStart, type Part, type Source } from '../source.ts';
 import { DownloadedPeriods } from './downloaded_periods.ts';
 import { Downloader } from './downloader.ts';
-import { type ExternalLabels, externalLabelsOf } from './external_labels.ts';
+import type { ExternalLabels } from './external_labels.ts';
+import { findHistory } from './history_range.ts';
 import { InstantQuery } from './instant_query.ts';
-import { historyWithin, labelValues, oldestWithin } from './label_api.ts';
+import { LabelApi } from './label_api.ts';
+import { NamePatterns } from './name_patterns.ts';
 import type { Protocol } from './protocol.ts';
 import { RemoteRead } from './remote_read.ts';
+import { SampleSearch } from './sample_search.ts';
+import { serverConfigOf } from './server_config.ts';
 import { SourceError } from './source_error.ts';
 import type { SourceServer } from './source_server.ts';
+import { Verifier } from './verifier.ts';
 import { VictoriaExport } from './victoria_export.ts';
 
 export type ProtocolName = 'remote-read' | 'victoriametrics' | 'query';
@@ -23,6 +28,10 @@ export interface ServerSourceOptions {
   readonly protocol: ProtocolName;
   /** Those to remove from what remote read returns. Default: the ones in the server's configuration. */
   readonly externalLabels?: ExternalLabels | undefined;
+  /** Skips the comparison with the server's counts. */
+  readonly isUnverified?: boolean | undefined;
+  /** What an earlier attempt at this import has found. */
+  readonly start?: HistoryStart | undefined;
   /** Ends all requests, also those of the parts. */
   readonly signal: AbortSignal;
   readonly temporaryDirectory?: string | undefined;
@@ -30,9 +39,9 @@ export interface ServerSourceOptions {
 
 /** The length of the sample from which the size of the history is estimated. */
 const surveyMs = 300_000;
+/** Samples of at least this age have usually arrived, so they can be counted. */
+const closedAgeMs = 300_000;
 const namedMetricsMax = 20;
-/** How far before the retention the import looks for samples to warn of. */
-const expiredSearchMs = 5 * 365 * dayMs;
 
 export async function openServer(
   server: SourceServer,
@@ -40,26 +49,38 @@ export async function openServer(
   scope: Scope,
   progress: ProgressSink,
 ): Promise<Source> {
-  const { signal } = options;
-  const { stored, selected, cluster } = scope;
-  const maxMs = Math.floor(selected.maxMs === Infinity ? cluster.nowMs : stored.maxMs);
-  const range = await historyWithin(server, { minMs: Math.ceil(stored.minMs), maxMs }, signal);
-  await findExpired(server, scope, signal);
+  const { signal, temporaryDirectory } = options;
+  const { stored, cluster, findings } = scope;
+  const config = await serverConfigOf(server, signal);
+  const external =
+    options.protocol === 'remote-read' ? (options.externalLabels ?? config?.externalLabels) : {};
+  const plain = protocolOf(server, options.protocol, external ?? {}, scope);
+  const patterns = new NamePatterns(plain, findings.warnings);
+  const search = new SampleSearch(plain, patterns, signal);
+  const { range, listedFromMs } = await findHistory({ server, config, search, signal }, scope);
+  const found =
+    listedFromMs === undefined
+      ? undefined
+      : { oldestMs: listedFromMs, atMs: Math.floor(server.clock.nowMs()) };
+  const [start, closedMs] = [options.start ?? found, Math.floor(cluster.nowMs - closedAgeMs)];
+  const verifier = options.isUnverified
+    ? undefined
+    : new Verifier(server, closedMs, start, findings.warnings);
+  await verifier?.checkSource(stored, signal);
   if (range === undefined) return { description: server.url, bytes: 0, parts: [], close() {} };
-  const protocol = await protocolOf(server, options, range, scope);
-  const periods = new DownloadedPeriods(
-    new Downloader(server, protocol, scope),
-    scope,
-    signal,
-    options.temporaryDirectory,
-  );
-  const rates = await survey(periods, range, progress).finally(() => periods.close());
+  if (options.protocol === 'victoriametrics') await warnOfVmranges(server, range, findings.warnings, signal);
+  const ambiguous = await ambiguousLabels(external, search, range, scope);
+  const protocol = ambiguous.size === 0 ? plain : new RemoteRead(server, external ?? {}, ambiguous);
+  const downloader = new Downloader(server, protocol, patterns, scope);
+  const sample = new DownloadedPeriods(downloader, undefined, scope, signal, temporaryDirectory);
+  const rates = await survey(sample, range, progress).finally(() => sample.close());
   for (const timeMs of [range.minMs, range.maxMs]) scope.admitTime(timeMs);
   const plan = planPeriods(range, rates, scope);
+  const periods = new DownloadedPeriods(downloader, verifier, scope, signal, temporaryDirectory);
   const parts = plan.map(
     ({ range: own, ...period }, i): Part => ({
       ...period,
-      key: [protocol.name, own.minMs, own.maxMs].join(),
+      key: [protocol.name, own.minMs, own.maxMs, 'counted'].join(),
       fetch: (onProgress) =>
         periods.fetch(own, plan[i + 1]?.range, (share) =>
           onProgress(`downloaded ${Math.floor(100 * share)}% of ${period.name}`),
@@ -67,29 +88,41 @@ export async function openServer(
       read: (group) => periods.read(own, group),
     }),
   );
-  return { description: `${server.url}, by ${protocol.name}`, bytes: 0, parts, close: () => periods.close() };
+  const description = `${server.url}, by ${protocol.name}`;
+  return { description, bytes: 0, parts, start, closedMs, close: () => periods.close() };
 }
 
-async function protocolOf(
+function protocolOf(
   server: SourceServer,
-  { protocol, externalLabels, signal }: ServerSourceOptions,
+  name: ProtocolName,
+  external: ExternalLabels,
+  { findings }: Scope,
+): Protocol {
+  if (name === 'query') return new InstantQuery(server, findings);
+  return name === 'victoriametrics'
+    ? new VictoriaExport(server, findings.warnings)
+    : new RemoteRead(server, external);
+}
+
+/** The names of the external labels that some series has of its own, with the same value. Also tells the user of all. */
+async function ambiguousLabels(
+  external: ExternalLabels | undefined,
+  search: SampleSearch,
   range: TimeRange,
   { findings }: Scope,
-): Promise<Protocol> {
-  if (protocol === 'query') return new InstantQuery(server, findings.warnings);
-  if (protocol === 'victoriametrics') {
-    await warnOfVmranges(server, range, findings.warnings, signal);
-    return new VictoriaExport(server, findings.warnings);
-  }
-  const external = externalLabels ?? (await externalLabelsOf(server, signal));
-  const pairs = Object.entries(external ?? {}).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
-  if (pairs.length > 0) findings.notes.add(`Removing the server's external labels: ${pairs.join(', ')}.`);
+): Promise<Set<string>> {
   if (external === undefined) {
     findings.warnings.add(
       'The server does not show its configuration. If it is a Prometheus, its external labels are imported too; remove one with --label=NAME=.',
     );
   }
-  return new RemoteRead(server, external ?? {}, range);
+  const labels = Object.entries(external ?? {});
+  const pairs = labels.map(([name, value]) => `${name}=${JSON.stringify(value)}`);
+  if (pairs.length > 0) findings.notes.add(`Removing the server's external labels: ${pairs.join(', ')}.`);
+  const ambiguous = new Set<string>();
+  for (const [name, value] of labels)
+    if (await search.has([Matcher.create(MatchType.Equal, name, value)], range)) ambiguous.add(name);
+  return ambiguous;
 }
 
 async function warnOfVmranges(
@@ -99,7 +132,8 @@ async function warnOfVmranges(
   signal: AbortSignal,
 ): Promise<void> {
   try {
-    const names = await labelValues(server, metricNameLabel, range, signal, '{vmrange!=""}');
+    const selector = [Matcher.create(MatchType.NotEqual, 'vmrange', '')];
+    const { names } = await new LabelApi(server, signal, [selector]).list(range);
     if (names.length === 0) return;
     const more = names.length > namedMetricsMax ? ` and ${names.length - namedMetricsMax} more` : '';
     warnings.add(
@@ -112,13 +146,6 @@ async function warnOfVmranges(
       `Failed to list the histograms with vmrange labels, on which histogram_quantile() does not work. They are still imported. ${error.message}`,
     );
   }
-}
-
-async function findExpired(server: SourceServer, scope: Scope, signal: AbortSignal): Promise<void> {
-  const { selected, stored, findings } = scope;
-  const maxMs = Math.floor(Math.min(stored.minMs - 1, selected.maxMs));
-  const minMs = Math.max(0, Math.ceil(selected.minMs), maxMs - expiredSearchMs);
-  findings.oldestExpiredMs = (await oldestWithin(server, { minMs, maxMs }, signal)) ?? Infinity;
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   send,
   shownUrl,
 } from '../../../../lib/http/index.ts';
+import { decodeBytes } from '../../../../lib/model/index.ts';
 import type { ServerSettings } from './settings.ts';
 import { incompleteResponse, SourceError, statusError } from './source_error.ts';
 
@@ -33,7 +34,7 @@ export interface SourceRequest {
   readonly headers?: Readonly<Record<string, string>>;
   /** A request with a body is a POST. */
   readonly body?: string | Uint8Array;
-  /** The caller can ask for less, so a request that hits a limit or times out is not repeated. */
+  /** The caller can ask for less, so a request that hits a limit or times out is not repeated, and a dropped one only once. */
   readonly isDivisible?: boolean;
 }
 
@@ -56,6 +57,7 @@ export class SourceServer {
   /** Without a password. */
   readonly url: string;
   readonly requestsMax: number;
+  readonly clock: Clock;
   readonly #base: string;
   readonly #settings: ServerSettings;
   readonly #options: SourceServerOptions;
@@ -74,6 +76,7 @@ export class SourceServer {
     if (!/^https?:\/\/[^?#]+$/i.test(this.#base) || !URL.canParse(this.#base))
       throw new Error(`${this.url} is not an http:// or https:// URL without a query`);
     this.requestsMax = options.requestsMax ?? 2;
+    this.clock = options.clock;
     this.#settings = settings;
     this.#options = options;
   }
@@ -96,6 +99,7 @@ export class SourceServer {
   ): Promise<T> {
     const { clock, retryForMs = 180_000 } = this.#options;
     let untilMs: number | undefined;
+    let drops = 0;
     for (let failures = 1; ; failures++) {
       const pauseMs = this.#pausedUntilMs - clock.monotonicMs();
       if (pauseMs > 0) await delay(clock, pauseMs, signal);
@@ -105,6 +109,8 @@ export class SourceServer {
         signal.throwIfAborted();
         if (!(error instanceof SourceError)) throw error;
         const reason = `${this.url}${request.path.replace(/\?.*/, '')}: ${error.message}`;
+        if (request.isDivisible && this.#hasResponded && isDrop(error) && ++drops > 1)
+          throw new SourceError('limit', reason, error.status);
         const isTransient =
           error.kind === 'transient' ||
           (error.kind === 'limit' && !request.isDivisible && (error.status ?? 500) >= 500);
@@ -160,7 +166,8 @@ export class SourceServer {
       // The connection may be dead without having closed, and HTTP/2 would reuse it.
       this.#pool?.then((pool) => pool.retire()).catch(() => undefined);
       abort.signal.throwIfAborted();
-      throw new SourceError('transient', requestErrorText(error));
+      const text = requestErrorText(error);
+      throw text.startsWith('dial ') ? new SourceError('transient', text) : new DroppedRequest(text);
     } finally {
       silence.cancel();
     }
@@ -205,6 +212,15 @@ export class SourceServer {
   }
 }
 
+/** The server took the request and never finished it, as when it runs out of memory. A proxy reports that as 502. */
+const isDrop = (error: SourceError): boolean => error instanceof DroppedRequest || error.status === 502;
+
+class DroppedRequest extends SourceError {
+  constructor(message: string) {
+    super('transient', message);
+  }
+}
+
 const isSuccess = ({ status }: Reply): boolean => status >= 200 && status < 300;
 
 /** Aborts a request on which nothing arrives. A response may take any time while its bytes keep coming. */
@@ -232,7 +248,7 @@ class Silence {
   readonly #check = (): void => {
     const leftMs = this.#sinceMs + silenceMsMax - this.#clock.monotonicMs();
     if (leftMs > 0) this.#timer = this.#clock.after(leftMs, this.#check);
-    else this.#abort.abort(new SourceError('transient', `no data arrived for ${silenceMsMax / 1000} s`));
+    else this.#abort.abort(new DroppedRequest(`no data arrived for ${silenceMsMax / 1000} s`));
   };
 }
 
@@ -259,7 +275,7 @@ interface Envelope {
 
 export function parseEnvelope(body: Buffer): Envelope {
   try {
-    return (JSON.parse(body.toString()) as Envelope | null) ?? {};
+    return (JSON.parse(decodeBytes(body)) as Envelope | null) ?? {};
   } catch {
     if (body[0] === 0x7b)
       throw incompleteResponse(`its JSON is invalid, and ends in: ${body.subarray(-200)}`);
@@ -269,7 +285,9 @@ export function parseEnvelope(body: Buffer): Envelope {
 
 export function completeData({ status, data, error, warnings, isPartial }: Envelope): unknown {
   if (status !== 'success') throw incompleteResponse(error ?? 'it has no status');
-  if (warnings?.length) throw incompleteResponse(`the server warns: ${warnings.join('; ')}`);
+  // Some releases of Thanos warn in this way of a time for which they have no samples.
+  const reasons = warnings?.filter((warning) => !warning.startsWith('No StoreAPIs matched'));
+  if (reasons?.length) throw incompleteResponse(`the server warns: ${reasons.join('; ')}`);
   if (isPartial === true) throw incompleteResponse('the server marks it as partial');
   return data;
 }

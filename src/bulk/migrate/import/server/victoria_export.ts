@@ -1,5 +1,6 @@
 /** Reads from `/api/v1/export` of VictoriaMetrics, which streams a JSON object on each line. */
 import {
+  decodeBytes,
   Labels,
   parseFloatText,
   type SeriesColumns,
@@ -51,7 +52,10 @@ export class VictoriaExport implements Protocol {
     });
     return this.#server.request(
       { path: '/api/v1/export', headers: formHeaders, body: String(form), isDivisible },
-      () => lineReader((text) => sink.columns(this.#checked(seriesOfLine(text)))),
+      () => {
+        sink.begin?.(0);
+        return lineReader((text) => sink.columns(this.#checked(seriesOfLine(text))));
+      },
       signal,
     );
   }
@@ -73,7 +77,7 @@ function lineReader(onLine: (text: string) => void): BodyReader<void> {
   let pending: Uint8Array[] = [];
   let pendingBytes = 0;
   const flush = (): void => {
-    const text = Buffer.concat(pending).toString();
+    const text = decodeBytes(Buffer.concat(pending));
     for (const line of text.split('\n')) if (line !== '') onLine(line);
   };
   return {
