@@ -155,8 +155,6 @@ export const extraEntryPoints: readonly string[] = [
  * file to the imported file.
  */
 export const inherentCycles: Readonly<Record<string, string>> = {
-  // A time is a template value, and its methods take and return values.
-  'src/lib/template/value.ts': 'src/lib/template/time.ts',
   // A system sends through its link, which delivers into the system.
   'src/lib/runtime/remote/node_link.ts': 'src/lib/runtime/system.ts',
 };

@@ -10,7 +10,7 @@ const functions = alertmanagerFunctions(() => startMs + 90_000);
 const data = new TemplateStruct(
   'Alert',
   {
-    StartsAt: new TemplateTime(startMs),
+    StartsAt: TemplateTime.ofMs(startMs),
     Labels: TemplateMap.ofStrings([
       ['b', '<2>'],
       ['a', '1'],
@@ -44,6 +44,26 @@ const cases: readonly (readonly [title: string, text: string, output: string])[]
   ['title lowers the rest', '{{ title "hELLO wORLD" }}', 'Hello World'],
   ['trimSpace', '{{ trimSpace "  a " }}', 'a'],
   ['base64 in the URL alphabet', '{{ base64encode "a?>" }} {{ base64decode "YT8-" }}', 'YT8- a?>'],
+  [
+    'calendar arithmetic and zones',
+    '{{ $t := tz "Europe/Berlin" .StartsAt }}{{ $t.AddDate 0 6 3 }} {{ $t.IsDST }} {{ (.StartsAt.In $t.Location).Hour }}',
+    '2025-01-07 17:04:05.12 +0100 CET true 17',
+  ],
+  [
+    'a weekday is a number with a name',
+    '{{ eq .StartsAt.Weekday 4 }} {{ printf "%d %[1]s" .StartsAt.Weekday }}',
+    'true 4 Thursday',
+  ],
+  [
+    'toDate reads every field, and keeps the offset',
+    '{{ toDate "Mon _2 Jan 06 3:04:05PM Z07:00" "thu 4 JUL 24 3:04:05.25PM +02:00" }} {{ toDate "2006-002" "2024-060" }}',
+    '2024-07-04 15:04:05.25 +0200 +0200 2024-02-29 00:00:00 +0000 UTC',
+  ],
+  [
+    'toDate refuses what is out of range',
+    '{{ (toDate "2006-01-02" "2023-02-29").IsZero }} {{ (toDate "15:04" "24:00").IsZero }} {{ (toDate "3PM" "13PM").IsZero }}',
+    'true true true',
+  ],
   [
     'toDate',
     '{{ (toDate "2006-01-02" "2024-02-29").Unix }} {{ (toDate "2006-01-02" "x").IsZero }}',

@@ -2,13 +2,17 @@
 import { parseGoDuration } from '../config/index.ts';
 import { commonFunctions, guarded, textToText } from './common_functions.ts';
 import type { TemplateFunctions } from './compile.ts';
+import { TemplateDuration } from './duration.ts';
 import { TemplateLimitError, TemplateValueError } from './errors.ts';
 import { BoundedText, formatValue } from './format.ts';
 import { toJson } from './json.ts';
-import { TemplateDuration, TemplateTime, zeroTimeMs } from './time.ts';
+import { title } from './letter_case.ts';
+import { TemplateLocation } from './location.ts';
+import { layoutArg, TemplateTime, timeArg, zeroTimeMs } from './time.ts';
 import { parseTimeLayout } from './time_parse.ts';
 import {
   listArg,
+  type MethodTable,
   stringArg,
   type TemplateFunction,
   TemplateList,
@@ -21,32 +25,13 @@ const many = Number.POSITIVE_INFINITY;
 /** Longest list that `append` makes. */
 const listLengthMax = 10_000;
 
-function timeArg(args: readonly TemplateValue[], index: number): TemplateTime {
-  const value = args[index] ?? null;
-  if (value instanceof TemplateTime) return value;
-  throw new TemplateValueError('wrong type for value; expected time.Time');
-}
-
-/** Capital first letters, everything else lowered. */
-function title(text: string): string {
-  return text
-    .toLowerCase()
-    .replace(
-      /(^|[^\p{L}\p{M}\p{N}'’_])(\p{Ll})/gu,
-      (_, before: string, letter: string) => before + letter.toUpperCase(),
-    );
-}
+const stringMethods: MethodTable<TemplateList> = {
+  Join: [1, ({ items }, args, context) => joinTexts(items, stringArg(args, 0), context.textLengthMax)],
+};
 
 /** A Go `[]string` that templates can join. */
 export function stringList(items: readonly string[]): TemplateList {
-  return new TemplateList(items, {
-    typeName: '[]string',
-    methods: {
-      Join: templateFunction(1, 1, (args, context) =>
-        joinTexts(items, stringArg(args, 0), context.textLengthMax),
-      ),
-    },
-  });
+  return new TemplateList(items, { typeName: '[]string', methods: stringMethods });
 }
 
 function joinTexts(items: readonly TemplateValue[], separator: string, lengthMax: number): string {
@@ -94,35 +79,47 @@ function collectionFunctions(): Record<string, TemplateFunction> {
 
 function timeFunctions(nowMs: () => number): Record<string, TemplateFunction> {
   return {
-    date: templateFunction(2, 2, (args) => timeArg(args, 1).format(stringArg(args, 0))),
-    tz: templateFunction(2, 2, (args) => timeArg(args, 1).inZone(stringArg(args, 0))),
-    now: templateFunction(0, 0, () => new TemplateTime(nowMs())),
-    since: templateFunction(1, 1, (args) =>
-      TemplateDuration.ofSeconds((nowMs() - timeArg(args, 0).epochMs) / 1000),
+    date: templateFunction(2, 2, (args, context) => timeArg(args, 1).format(layoutArg(args, 0, context))),
+    tz: templateFunction(2, 2, (args) => timeArg(args, 1).in(TemplateLocation.named(stringArg(args, 0)))),
+    now: templateFunction(0, 0, () => TemplateTime.ofMs(nowMs(), TemplateLocation.named('Local'))),
+    since: templateFunction(
+      1,
+      1,
+      (args) => new TemplateDuration(TemplateTime.ofMs(nowMs()).epochNs - timeArg(args, 0).epochNs),
     ),
     // The time may come first, or last as in a pipeline.
     addDuration: templateFunction(2, 2, (args) => {
       const timeAt = args[0] instanceof TemplateTime ? 0 : 1;
       const text = stringArg(args, 1 - timeAt);
-      const { epochMs } = timeArg(args, timeAt);
-      return guarded(
-        () => BigInt(Math.floor(epochMs + parseGoDuration(text))),
+      const ns = guarded(
+        () => BigInt(Math.round(1e6 * parseGoDuration(text))),
         `invalid duration ${JSON.stringify(text)}`,
       );
+      return timeArg(args, timeAt).plus(ns).unix(1_000_000n);
     }),
     toDate: templateFunction(
       2,
       2,
-      (args) => parseTimeLayout(stringArg(args, 0), stringArg(args, 1)) ?? new TemplateTime(zeroTimeMs),
+      (args, context) =>
+        parseTimeLayout(layoutArg(args, 0, context), stringArg(args, 1)) ?? TemplateTime.ofMs(zeroTimeMs),
     ),
-    mustToDate: templateFunction(2, 2, (args) => {
-      const time = parseTimeLayout(stringArg(args, 0), stringArg(args, 1));
+    mustToDate: templateFunction(2, 2, (args, context) => {
+      const time = parseTimeLayout(layoutArg(args, 0, context), stringArg(args, 1));
       if (time !== undefined) return time;
       throw new TemplateValueError(
         `parsing time ${JSON.stringify(args[1])} as ${JSON.stringify(args[0])}: cannot parse`,
       );
     }),
   };
+}
+
+/** Unlike JavaScript's `trim`, Go's removes U+0085 and keeps U+FEFF. */
+function trimSpace(text: string): string {
+  const isSpace = (at: number): boolean => /\p{White_Space}/u.test(text.charAt(at));
+  let [start, end] = [0, text.length];
+  while (isSpace(start)) start++;
+  while (end > start && isSpace(end - 1)) end--;
+  return text.slice(start, end);
 }
 
 const encoder = new TextEncoder();
@@ -134,8 +131,8 @@ export function alertmanagerFunctions(nowMs: () => number): TemplateFunctions {
     ...commonFunctions,
     ...collectionFunctions(),
     ...timeFunctions(nowMs),
-    title: textToText(title),
-    trimSpace: textToText((text) => text.trim()),
+    title: textToText((text) => title(text, 'lower')),
+    trimSpace: textToText(trimSpace),
     safeUrl: textToText((text) => text),
     urlUnescape: textToText((text) =>
       guarded(

@@ -1,7 +1,9 @@
 /** The functions that every Go template has. `and` and `or` are also known to the evaluator, which short-circuits. */
 import { comparisons } from './compare.ts';
 import { TemplateValueError } from './errors.ts';
-import { formatValue, sprint, sprintf, sprintln } from './format.ts';
+import { formatValue, sprint, sprintln } from './format.ts';
+import { byteType, integerOf, TemplateInteger } from './integer.ts';
+import { sprintf } from './printf.ts';
 import {
   isTrue,
   stringArg,
@@ -15,9 +17,10 @@ import {
 
 const many = Number.POSITIVE_INFINITY;
 
-function position(value: TemplateValue, lengthMax: number): number {
-  if (typeof value !== 'bigint')
-    throw new TemplateValueError(`cannot index slice/array with type ${typeName(value)}`);
+function position(index: TemplateValue, lengthMax: number): number {
+  const value = integerOf(index);
+  if (value === undefined)
+    throw new TemplateValueError(`cannot index slice/array with type ${typeName(index)}`);
   if (value < 0n || value > BigInt(lengthMax)) throw new TemplateValueError(`index out of range: ${value}`);
   return Number(value);
 }
@@ -31,7 +34,7 @@ function indexOnce(value: TemplateValue, key: TemplateValue): TemplateValue {
   if (value instanceof TemplateList) return value.items[position(key, value.items.length - 1)] ?? null;
   if (typeof value === 'string') {
     const bytes = Buffer.from(value, 'utf8');
-    return BigInt(bytes[position(key, bytes.length - 1)] ?? 0);
+    return new TemplateInteger(byteType, bytes[position(key, bytes.length - 1)] ?? 0);
   }
   if (value === null) throw new TemplateValueError('index of untyped nil');
   throw new TemplateValueError(`can't index item of type ${typeName(value)}`);
@@ -50,13 +53,10 @@ function slice(args: readonly TemplateValue[]): TemplateValue {
   const from = args.length > 1 ? position(args[1] ?? null, length) : 0;
   const to = args.length > 2 ? position(args[2] ?? null, length) : length;
   if (from > to) throw new TemplateValueError(`invalid slice index: ${from} > ${to}`);
+  if (args.length > 3 && (typeof value === 'string' || position(args[3] ?? null, length) < to))
+    throw new TemplateValueError('invalid third slice index');
   if (typeof value === 'string') return Buffer.from(value, 'utf8').subarray(from, to).toString('utf8');
-  if (value instanceof TemplateList) {
-    return new TemplateList(value.items.slice(from, to), {
-      methods: value.methods,
-      typeName: value.typeName,
-    });
-  }
+  if (value instanceof TemplateList) return value.with(value.items.slice(from, to));
   throw new TemplateValueError(`can't slice item of type ${typeName(value)}`);
 }
 
@@ -74,10 +74,10 @@ function escapeHtml(text: string): string {
 }
 
 function escapeJs(text: string): string {
-  return text.replace(/[\\'"<>&=]|[^\x20-\x7e]/gu, (char) => {
+  return text.replace(/[\\'"<>&=]|[^\x20-\x7f]/gu, (char) => {
     if (char === '\\' || char === "'" || char === '"') return `\\${char}`;
     const code = char.codePointAt(0) ?? 0;
-    if (code > 0x7e && !/\p{C}/u.test(char)) return char;
+    if (code > 0x7e && !/[\p{C}\p{Z}]/u.test(char)) return char;
     return `\\u${code.toString(16).toUpperCase().padStart(4, '0')}`;
   });
 }
@@ -90,7 +90,7 @@ export function escapeQuery(text: string): string {
 }
 
 function textFunction(transform: (text: string) => string): TemplateFunction {
-  return templateFunction(1, many, (args, context) => {
+  return templateFunction(0, many, (args, context) => {
     const text = sprint(args, context.textLengthMax);
     context.charge(1 + text.length / 64);
     return transform(text);
@@ -104,12 +104,14 @@ export const builtinFunctions: Readonly<Record<string, TemplateFunction>> = {
   not: templateFunction(1, 1, (args) => !isTrue(args[0] ?? null)),
   len: templateFunction(1, 1, (args) => lengthOf(args[0] ?? null)),
   index: templateFunction(1, many, (args) => args.slice(1).reduce(indexOnce, args[0] ?? null)),
-  slice: templateFunction(1, 3, slice),
+  slice: templateFunction(1, 4, slice),
   print: textFunction((text) => text),
   println: templateFunction(0, many, (args, context) => sprintln(args, context.textLengthMax)),
-  printf: templateFunction(1, many, (args, context) =>
-    sprintf(stringArg(args, 0), args.slice(1), context.textLengthMax),
-  ),
+  printf: templateFunction(1, many, (args, context) => {
+    const text = sprintf(stringArg(args, 0), args.slice(1), context.textLengthMax);
+    context.charge(text.length / 64);
+    return text;
+  }),
   html: textFunction(escapeHtml),
   js: textFunction(escapeJs),
   urlquery: textFunction(escapeQuery),

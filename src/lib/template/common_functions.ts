@@ -1,6 +1,7 @@
 /** Functions that Prometheus' and Alertmanager's templates share. */
 import { TemplateValueError } from './errors.ts';
 import { humanizeDuration, toFloat } from './humanize.ts';
+import { toLower, toUpper } from './letter_case.ts';
 import { regexMatch, regexReplaceAll } from './regex.ts';
 import { type CallContext, stringArg, type TemplateFunction, templateFunction } from './value.ts';
 
@@ -14,8 +15,8 @@ export function textToText(transform: (text: string, context: CallContext) => st
 }
 
 export const commonFunctions: Readonly<Record<string, TemplateFunction>> = {
-  toUpper: textToText((text) => text.toUpperCase()),
-  toLower: textToText((text) => text.toLowerCase()),
+  toUpper: textToText(toUpper),
+  toLower: textToText(toLower),
   // The output is plain text, so there is nothing to mark as safe.
   safeHtml: textToText((text) => text),
   match: templateFunction(2, 2, (args, context) =>

@@ -8,6 +8,7 @@ import { TemplateExecuteError, TemplateLimitError, TemplateValueError } from './
 import { BoundedText, formatOutput } from './format.ts';
 import type { HtmlContext } from './html_context.ts';
 import { escapeAction } from './html_escape.ts';
+import { integerOf } from './integer.ts';
 import type { Block, Command, Operand, Pipe, TemplateNode } from './nodes.ts';
 import {
   type CallContext,
@@ -355,8 +356,7 @@ export class Evaluator implements CallContext {
     if (typeof value !== 'object') {
       throw new TemplateValueError(`can't evaluate field ${name} in type ${typeName(value)}`);
     }
-    const methods = value.methods;
-    const method = Object.hasOwn(methods, name) ? methods[name] : undefined;
+    const method = value.method(name);
     if (method !== undefined) return this.#call(name, method, args);
     if (args.length > 0)
       throw new TemplateValueError(`${name} has arguments but cannot be invoked as function`);
@@ -374,12 +374,13 @@ function wrongCount(name: string, want: string, got: number): TemplateValueError
 
 function* rangeOver(value: TemplateValue): Generator<[TemplateValue, TemplateValue]> {
   if (value === null) return;
+  const count = integerOf(value);
   if (value instanceof TemplateList) {
     for (const [i, item] of value.items.entries()) yield [BigInt(i), item];
   } else if (value instanceof TemplateMap) {
     for (const key of value.sortedKeys()) yield [key, value.get(key)];
-  } else if (typeof value === 'bigint') {
-    for (let i = 0n; i < value; i++) yield [i, i];
+  } else if (count !== undefined) {
+    for (let i = 0n; i < count; i++) yield [i, i];
   } else {
     throw new TemplateValueError(`range can't iterate over ${typeName(value)}`);
   }

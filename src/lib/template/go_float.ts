@@ -1,135 +1,122 @@
 /**
- * Floats as text in the manner of Go's strconv.FormatFloat for 'e', 'f' and 'g'. JavaScript's own
- * formatting agrees except in how it writes exponents and that it rounds exact ties up, Go to even.
+ * Floats as text in the manner of Go's strconv.FormatFloat. JavaScript writes exponents in another way, rounds exact
+ * ties up and not to even, and has a limit of 100 digits. A precision of -1 means as many digits as are needed.
  */
 
-/** Significant digits of a tie's exact expansion that are looked at; the platform's maximum. */
-const exactDigitsMax = 100;
-
-/** Go's precision bound for our purposes; beyond it the platform can't print. */
-export const precisionMax = 100;
-
 interface Decimal {
-  /** Significant digits without the point, no sign. */
+  /** Significant digits, without trailing zeros. Zero has none. */
   readonly digits: string;
-  /** Power of ten of the first digit. */
-  readonly exponent: number;
+  /** The number of digits before the point. It may be negative. */
+  readonly point: number;
 }
 
-function parseExponential(text: string): Decimal {
+const decimal = (digits: string, point: number): Decimal => {
+  let end = digits.length;
+  while (digits[end - 1] === '0') end--;
+  return { digits: digits.slice(0, end), point: end === 0 ? 1 : point };
+};
+
+const bits = new DataView(new ArrayBuffer(8));
+
+/** The magnitude is mantissa × 2^exponent. */
+function binaryParts(value: number): { mantissa: bigint; exponent: number } {
+  bits.setFloat64(0, Math.abs(value));
+  const biased = bits.getUint16(0) >> 4;
+  const fraction = BigInt.asUintN(52, bits.getBigUint64(0));
+  return { mantissa: biased === 0 ? fraction : fraction | (1n << 52n), exponent: Math.max(1, biased) - 1075 };
+}
+
+function shortest(value: number): Decimal {
+  const text = Math.abs(value).toExponential();
   const at = text.indexOf('e');
-  return { digits: text.slice(0, at).replace('.', ''), exponent: Number(text.slice(at + 1)) };
+  return decimal(text.slice(0, at).replace('.', ''), Number(text.slice(at + 1)) + 1);
 }
 
-function increment(decimal: Decimal): Decimal {
-  const next = (BigInt(decimal.digits) + 1n).toString().padStart(decimal.digits.length, '0');
-  if (next.length === decimal.digits.length) return { digits: next, exponent: decimal.exponent };
-  return { digits: next.slice(0, -1), exponent: decimal.exponent + 1 };
+function exact(value: number): Decimal {
+  if (value === 0) return decimal('', 1);
+  const { mantissa, exponent } = binaryParts(value);
+  const digits = String(exponent >= 0 ? mantissa << BigInt(exponent) : mantissa * 5n ** BigInt(-exponent));
+  return decimal(digits, digits.length + Math.min(0, exponent));
 }
 
-/** Rounds a non-negative value to `count` significant digits, exact ties to even. */
-function roundSignificant(value: number, count: number): Decimal {
-  const exact = parseExponential(value.toExponential(exactDigitsMax));
-  const kept: Decimal = { digits: exact.digits.slice(0, count), exponent: exact.exponent };
-  const rest = exact.digits.slice(count);
-  const first = rest.charAt(0);
-  const tie = first === '5' && /^50*$/.test(rest);
-  const last = Number(kept.digits.at(-1) ?? '0');
-  const up = tie ? last % 2 === 1 : first >= '5' && first <= '9';
-  return up ? increment(kept) : kept;
+/** Keeps `count` significant digits. Exact ties go to even. */
+function rounded(whole: Decimal, count: number): Decimal {
+  const { digits, point } = whole;
+  if (count >= digits.length) return whole;
+  if (count < 0) return decimal('', 1);
+  const [kept, rest] = [digits.slice(0, count), digits.slice(count)];
+  if (rest < '5' || (rest === '5' && !/[13579]$/.test(kept))) return decimal(kept, point);
+  const next = String(BigInt(kept) + 1n);
+  return decimal(next, point + next.length - count);
 }
 
-function exponentText(exponent: number, upper: boolean): string {
-  const magnitude = Math.abs(exponent).toString().padStart(2, '0');
-  return `${upper ? 'E' : 'e'}${exponent < 0 ? '-' : '+'}${magnitude}`;
+const withFraction = (whole: string, fraction: string): string =>
+  fraction === '' ? whole : `${whole}.${fraction}`;
+
+const exponentText = (exponent: number): string =>
+  (exponent < 0 ? '-' : '+') + String(Math.abs(exponent)).padStart(2, '0');
+
+function placeExponential({ digits, point }: Decimal, places: number): string {
+  return `${withFraction(digits.charAt(0) || '0', digits.slice(1).padEnd(places, '0'))}e${exponentText(point - 1)}`;
 }
 
-function special(value: number): string | undefined {
-  if (Number.isNaN(value)) return 'NaN';
-  if (value === Number.POSITIVE_INFINITY) return '+Inf';
-  if (value === Number.NEGATIVE_INFINITY) return '-Inf';
-  return undefined;
+function placeFixed({ digits, point }: Decimal, places: number): string {
+  if (point <= 0) return withFraction('0', ('0'.repeat(-point) + digits).padEnd(places, '0'));
+  return withFraction(digits.slice(0, point).padEnd(point, '0'), digits.slice(point).padEnd(places, '0'));
 }
 
-function withSign(value: number, text: string): string {
-  return value < 0 || Object.is(value, -0) ? `-${text}` : text;
+/** Adds the sign, and the names of NaN and the infinities. */
+function formatter(finite: (value: number, precision: number) => string): typeof finite {
+  return (value, precision) => {
+    if (Number.isNaN(value)) return 'NaN';
+    if (!Number.isFinite(value)) return value > 0 ? '+Inf' : '-Inf';
+    return (value < 0 || Object.is(value, -0) ? '-' : '') + finite(value, precision);
+  };
 }
 
-function placeExponential(decimal: Decimal): string {
-  const { digits } = decimal;
-  return digits.length > 1 ? `${digits[0]}.${digits.slice(1)}` : digits;
-}
+export type FloatFormatter = (value: number, precision: number) => string;
 
-function placeFixed(decimal: Decimal): string {
-  const { digits, exponent } = decimal;
-  if (exponent < 0) return `0.${'0'.repeat(-exponent - 1)}${digits}`;
-  if (digits.length <= exponent + 1) return digits.padEnd(exponent + 1, '0');
-  return `${digits.slice(0, exponent + 1)}.${digits.slice(exponent + 1)}`;
-}
+/** `%e` with `precision` digits after the point. */
+export const formatExponential: FloatFormatter = formatter((value, precision) =>
+  placeExponential(precision < 0 ? shortest(value) : rounded(exact(value), precision + 1), precision),
+);
 
-/** `%e` with `precision` digits after the point; -1: as many as needed. */
-export function formatExponential(value: number, precision: number, upper = false): string {
-  const known = special(value);
-  if (known !== undefined) return known;
-  const magnitude = Math.abs(value);
-  const decimal =
-    precision < 0 || magnitude === 0
-      ? parseExponential(precision < 0 ? magnitude.toExponential() : magnitude.toExponential(precision))
-      : roundSignificant(magnitude, precision + 1);
-  return withSign(value, placeExponential(decimal) + exponentText(decimal.exponent, upper));
-}
-
-/** `%f` with `precision` digits after the point; -1: as many as needed. */
-export function formatFixed(value: number, precision: number): string {
-  const known = special(value);
-  if (known !== undefined) return known;
-  const magnitude = Math.abs(value);
-  if (precision < 0) return withSign(value, placeFixed(parseExponential(magnitude.toExponential())));
-  if (magnitude === 0) return withSign(value, magnitude.toFixed(precision));
-  const significant = parseExponential(magnitude.toExponential()).exponent + precision + 1;
-  if (significant > exactDigitsMax || magnitude >= 1e21) {
-    const whole = BigInt(Math.trunc(magnitude)).toString();
-    return withSign(value, precision > 0 ? `${whole}.${'0'.repeat(precision)}` : whole);
-  }
-  // Nothing of the value is left of the last place: only its size against half a unit counts.
-  if (significant < 0) return withSign(value, (0).toFixed(precision));
-  const decimal = significant === 0 ? roundToUnit(magnitude) : roundSignificant(magnitude, significant);
-  const [whole = '0', fraction = ''] = placeFixed(decimal).split('.');
-  return withSign(
-    value,
-    precision > 0 ? `${whole}.${fraction.padEnd(precision, '0').slice(0, precision)}` : whole,
-  );
-}
-
-/** The value lies below the last place: above half of it rounds up, half and less to zero (even). */
-function roundToUnit(value: number): Decimal {
-  const exact = parseExponential(value.toExponential(exactDigitsMax));
-  const up = exact.digits > `5${'0'.repeat(exactDigitsMax)}`;
-  return { digits: up ? '1' : '0', exponent: exact.exponent + 1 };
-}
+/** `%f` with `precision` digits after the point. */
+export const formatFixed: FloatFormatter = formatter((value, precision) => {
+  if (precision < 0) return placeFixed(shortest(value), 0);
+  const all = exact(value);
+  return placeFixed(rounded(all, all.point + precision), precision);
+});
 
 /** Without a precision, Go writes an exponent from 10^6 on. */
 const shortestExponentMin = 6;
 
-/** `%g`: exponential when the exponent is below -4 or at least the precision; -1: shortest that reads back. */
-export function formatGeneral(value: number, precision: number, upper = false): string {
-  const known = special(value);
-  if (known !== undefined) return known;
-  const magnitude = Math.abs(value);
-  if (magnitude === 0) return withSign(value, '0');
-  const shortest = precision < 0;
-  const wanted = precision === 0 ? 1 : precision;
-  const rounded = shortest
-    ? parseExponential(magnitude.toExponential())
-    : roundSignificant(magnitude, wanted);
-  const digits = rounded.digits.replace(/0+$/, '');
-  const decimal: Decimal = { digits, exponent: rounded.exponent };
-  const point = decimal.exponent + 1;
-  let threshold = wanted;
-  if (threshold > digits.length && digits.length >= point) threshold = digits.length;
-  if (shortest) threshold = shortestExponentMin;
-  if (decimal.exponent < -4 || decimal.exponent >= threshold) {
-    return withSign(value, placeExponential(decimal) + exponentText(decimal.exponent, upper));
+/** `%g` with `precision` significant digits: exponential when the exponent is below -4 or at least the precision. */
+export const formatGeneral: FloatFormatter = formatter((value, precision) => {
+  const count = Math.max(1, precision);
+  const shown = precision < 0 ? shortest(value) : rounded(exact(value), count);
+  const isExponential = shown.point - 1 < -4 || shown.point > (precision < 0 ? shortestExponentMin : count);
+  return (isExponential ? placeExponential : placeFixed)(shown, 0);
+});
+
+/** `%b`: a whole mantissa and a power of two. */
+export const formatBinary: FloatFormatter = formatter((value) => {
+  const { mantissa, exponent } = binaryParts(value);
+  return `${mantissa}p${exponent < 0 ? '' : '+'}${exponent}`;
+});
+
+/** `%x` with `precision` hexadecimal digits after the point. */
+export const formatHexadecimal: FloatFormatter = formatter((value, precision) => {
+  const { mantissa, exponent } = binaryParts(value);
+  const length = mantissa.toString(2).length;
+  let [whole, power] = value === 0 ? [0n, 0] : [mantissa << BigInt(53 - length), exponent + length - 1];
+  if (precision >= 0 && precision < 13) {
+    const dropped = BigInt(52 - 4 * precision);
+    const halfToEven = (1n << (dropped - 1n)) - 1n + ((whole >> dropped) & 1n);
+    whole = ((whole + halfToEven) >> dropped) << dropped;
+    if (whole >> 53n === 1n) [whole, power] = [whole >> 1n, power + 1];
   }
-  return withSign(value, placeFixed(decimal));
-}
+  const digits = whole.toString(16);
+  const fraction = digits.slice(1).replace(/0+$/, '').padEnd(precision, '0');
+  return `0x${withFraction(digits.charAt(0), fraction)}p${exponentText(power)}`;
+});

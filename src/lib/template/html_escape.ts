@@ -3,15 +3,7 @@ import { formatValue } from './format.ts';
 import type { HtmlContext } from './html_context.ts';
 import { toJson } from './json.ts';
 import type { Pipe } from './nodes.ts';
-import {
-  type Methods,
-  stringArg,
-  type TemplateFunction,
-  TemplateStruct,
-  type TemplateValue,
-  templateFunction,
-  typeName,
-} from './value.ts';
+import { stringArg, type TemplateFunction, type TemplateValue, templateFunction, typeName } from './value.ts';
 
 /** Go's placeholder for a value that is unsafe in its position. */
 const unsafe = 'ZgotmplZ';
@@ -21,12 +13,16 @@ const trustedUrl = 'template.URL';
 function trust(type: string): TemplateFunction {
   return templateFunction(1, 1, (args) => {
     const text = stringArg(args, 0);
-    return text && new TemplateStruct(type, {}, { methods: { String: templateFunction(0, 0, () => text) } });
+    const method = (name: string) => (name === 'String' ? templateFunction(0, 0, () => text) : undefined);
+    return text && { typeName: type, method };
   });
 }
 
 /** In HTML these mark their argument as trusted. */
-export const htmlFunctions: Methods = { safeHtml: trust(trustedHtml), safeUrl: trust(trustedUrl) };
+export const htmlFunctions: Readonly<Record<string, TemplateFunction>> = {
+  safeHtml: trust(trustedHtml),
+  safeUrl: trust(trustedUrl),
+};
 
 const namedEntities: Readonly<Record<string, string>> = {
   '&': '&amp;',

@@ -1,7 +1,11 @@
 /** Numbers for human readers: Prometheus' humanize family, from its template reference. */
+
+import { nsPerSecond, TemplateDuration } from './duration.ts';
 import { TemplateValueError } from './errors.ts';
 import { formatGeneral } from './go_float.ts';
-import { TemplateDuration, TemplateTime } from './time.ts';
+import { integerOf } from './integer.ts';
+import { parseGoFloat } from './literals.ts';
+import { TemplateTime } from './time.ts';
 import { type TemplateValue, typeName } from './value.ts';
 
 const largeUnits: readonly string[] = ['k', 'M', 'G', 'T', 'P', 'E', 'Z', 'Y'];
@@ -13,21 +17,13 @@ const short = (value: number): string => formatGeneral(value, 4);
 /** A number from a float, an int, a duration (seconds) or a text. Throws TemplateValueError. */
 export function toFloat(value: TemplateValue): number {
   if (typeof value === 'number') return value;
-  if (typeof value === 'bigint') return Number(value);
-  if (value instanceof TemplateDuration) return value.seconds;
-  if (typeof value === 'string') return parseFloatGo(value);
-  throw new TemplateValueError(`can't convert ${typeName(value)} to float`);
-}
-
-function parseFloatGo(text: string): number {
-  const sign = text.startsWith('-') ? -1 : 1;
-  const rest = text.replace(/^[+-]/, '').toLowerCase();
-  if (rest === 'nan') return Number.NaN;
-  if (rest === 'inf' || rest === 'infinity') return sign * Number.POSITIVE_INFINITY;
-  if (!/^(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/.test(rest)) {
-    throw new TemplateValueError(`strconv.ParseFloat: parsing ${JSON.stringify(text)}: invalid syntax`);
-  }
-  return sign * Number(rest);
+  if (value instanceof TemplateDuration) return value.in(nsPerSecond);
+  const integer = integerOf(value);
+  if (integer !== undefined) return Number(integer);
+  if (typeof value !== 'string') throw new TemplateValueError(`can't convert ${typeName(value)} to float`);
+  const parsed = parseGoFloat(value);
+  if (parsed !== undefined) return parsed;
+  throw new TemplateValueError(`strconv.ParseFloat: parsing ${JSON.stringify(value)}: invalid syntax`);
 }
 
 function scaleDown(value: number, factor: number, units: readonly string[]): string {
@@ -65,7 +61,7 @@ export function humanize1024(value: number): string {
 /** Seconds as `1d 2h 3m 4s`, or with an SI prefix below one second. */
 export function humanizeDuration(value: number): string {
   if (!Number.isFinite(value)) return short(value);
-  if (value === 0) return '0s';
+  if (value === 0) return `${short(value)}s`;
   const magnitude = Math.abs(value);
   if (magnitude < 1) return `${scaleUp(value)}s`;
   const sign = value < 0 ? '-' : '';
@@ -92,7 +88,7 @@ export function floatToTime(seconds: number): TemplateTime | undefined {
       `${seconds} cannot be represented as a nanoseconds timestamp since it overflows int64`,
     );
   }
-  return new TemplateTime(Math.trunc(seconds * 1000));
+  return new TemplateTime((BigInt(Math.trunc(seconds * 1e9)) / 1_000_000n) * 1_000_000n);
 }
 
 export function humanizeTimestamp(seconds: number): string {

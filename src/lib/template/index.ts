@@ -17,8 +17,10 @@ export {
   prometheusFunctionsForCheck,
   type TemplateSample,
 } from './prometheus_functions.ts';
-export { TemplateDuration, TemplateTime, zeroTimeMs } from './time.ts';
+export { TemplateTime, zeroTimeMs } from './time.ts';
 export {
+  listArg,
+  type MethodTable,
   stringArg,
   type TemplateFunction,
   TemplateList,

@@ -3,8 +3,9 @@
 import { TemplateValueError } from './errors.ts';
 import { BoundedText } from './format.ts';
 import { formatExponential } from './go_float.ts';
-import { TemplateDuration, TemplateTime } from './time.ts';
-import { TemplateList, TemplateMap, type TemplateValue } from './value.ts';
+import { bytesOf, integerOf } from './integer.ts';
+import { TemplateTime } from './time.ts';
+import { TemplateList, TemplateMap, TemplateStruct, type TemplateValue } from './value.ts';
 
 const depthMax = 50;
 
@@ -21,7 +22,7 @@ function numberJson(value: number): string {
   if (magnitude !== 0 && (magnitude < 1e-6 || magnitude >= 1e21)) {
     return formatExponential(value, -1).replace('e-0', 'e-').replace('e+0', 'e+');
   }
-  return String(value);
+  return Object.is(value, -0) ? '-0' : String(value);
 }
 
 function addPairs(out: BoundedText, pairs: Iterable<readonly [string, TemplateValue]>, depth: number): void {
@@ -37,11 +38,13 @@ function addPairs(out: BoundedText, pairs: Iterable<readonly [string, TemplateVa
 
 function add(out: BoundedText, value: TemplateValue, depth: number): void {
   if (depth > depthMax) throw new TemplateValueError(`value is nested deeper than ${depthMax} levels`);
-  if (value === null || typeof value === 'boolean' || typeof value === 'bigint') out.add(String(value));
+  const [integer, bytes] = [integerOf(value), bytesOf(value)];
+  if (value === null || typeof value === 'boolean' || integer !== undefined)
+    out.add(String(integer ?? value));
   else if (typeof value === 'number') out.add(numberJson(value));
   else if (typeof value === 'string') out.add(quoteJson(value));
   else if (value instanceof TemplateTime) out.add(quoteJson(value.toRfc3339()));
-  else if (value instanceof TemplateDuration) out.add(String(value.ns));
+  else if (bytes !== undefined) out.add(quoteJson(bytes.toString('base64')));
   else if (value instanceof TemplateList) {
     out.add('[');
     for (const [i, item] of value.items.entries()) {
@@ -55,13 +58,13 @@ function add(out: BoundedText, value: TemplateValue, depth: number): void {
       value.sortedKeys().map((key) => [key, value.get(key)] as const),
       depth,
     );
-  } else {
+  } else if (value instanceof TemplateStruct) {
     addPairs(
       out,
       [...value.fields].map(([name, field]) => [value.jsonNames[name] ?? name, field] as const),
       depth,
     );
-  }
+  } else out.add('{}');
 }
 
 /** Throws TemplateValueError for NaN, infinities and over-long results. */

@@ -362,7 +362,16 @@ class Parser {
     if (token.text === 'false') return { kind: 'literal', value: false, line };
     if (!this.#options.isFunction(token.text))
       throw this.#fail(`function "${token.text}" not defined`, token);
-    return { kind: 'function', name: token.text, line };
+    const call = { kind: 'function', name: token.text, line } as const;
+    const path = this.#path();
+    if (path.length === 0) return call;
+    // `now.Unix` means `(now).Unix`.
+    return {
+      kind: 'pipe',
+      pipe: { line, variables: [], assign: false, commands: [{ operands: [call], line }] },
+      path,
+      line,
+    };
   }
 }
 

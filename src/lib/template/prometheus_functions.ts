@@ -2,11 +2,14 @@
  * The functions of Prometheus' template reference, for alerting rules. `query` runs at the rule's evaluation
  * time through an injected function; queries per template are bounded.
  */
-import { compareBytes, parseDuration } from '../model/index.ts';
+import { isIP } from 'node:net';
+import { compareBytes, type FloatHistogram, parseDuration } from '../model/index.ts';
 import { escapeQuery } from './builtins.ts';
 import { commonFunctions, textToText } from './common_functions.ts';
 import type { TemplateFunctions } from './compile.ts';
+import { TemplateDuration } from './duration.ts';
 import { TemplateValueError } from './errors.ts';
+import { histogramValue } from './histogram.ts';
 import {
   floatToTime,
   humanize,
@@ -15,7 +18,7 @@ import {
   humanizeTimestamp,
   toFloat,
 } from './humanize.ts';
-import { TemplateDuration } from './time.ts';
+import { title } from './letter_case.ts';
 import {
   listArg,
   stringArg,
@@ -31,6 +34,7 @@ import {
 export interface TemplateSample {
   readonly labels: Iterable<readonly [string, string]>;
   readonly value: number;
+  readonly histogram?: FloatHistogram | undefined;
 }
 
 export interface PrometheusTemplateDeps {
@@ -45,10 +49,15 @@ const queryCost = 500;
 
 const sampleType = '*template.sample';
 
-function sampleValue(sample: TemplateSample): TemplateStruct {
+/** `$value`, and the `Value` of a query's sample. */
+export function sampleValue({ value, histogram }: TemplateSample): TemplateValue {
+  return histogram === undefined ? value : histogramValue(histogram);
+}
+
+function sampleStruct(sample: TemplateSample): TemplateStruct {
   return new TemplateStruct(sampleType, {
     Labels: TemplateMap.ofStrings(sample.labels),
-    Value: sample.value,
+    Value: sampleValue(sample),
   });
 }
 
@@ -63,32 +72,19 @@ function sampleLabel(sample: TemplateValue, name: string): string {
   return labels instanceof TemplateMap ? String(labels.get(name)) : '';
 }
 
-/** Words start with a capital; the rest is kept (Unicode title case without lowering). */
-function title(text: string): string {
-  return text.replace(
-    /(^|[^\p{L}\p{M}\p{N}'’_])(\p{Ll})/gu,
-    (_, before: string, letter: string) => before + letter.toUpperCase(),
-  );
-}
-
 /** net.SplitHostPort: undefined when there is no port or the form is wrong. */
 function splitHostPort(text: string): { host: string; port: string } | undefined {
   const match = /^(?:\[([^[\]]*)\]|([^:[\]]*)):([^:[\]]*)$/.exec(text);
   return match === null ? undefined : { host: match[1] ?? match[2] ?? '', port: match[3] ?? '' };
 }
 
-function isIpAddress(host: string): boolean {
-  const octets = /^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})$/.exec(host);
-  if (octets !== null) return octets.slice(1).every((octet) => Number(octet) <= 255);
-  return host.includes(':') && /^[0-9a-fA-F:.]+$/.test(host);
-}
-
 function stripDomain(text: string): string {
   const split = splitHostPort(text);
   const host = split?.host ?? text;
-  if (isIpAddress(host)) return text;
+  if (isIP(host) !== 0 && !host.includes('%')) return text;
   const first = host.split('.')[0] ?? '';
-  return split !== undefined && split.port !== '' ? `${first}:${split.port}` : first;
+  if (split === undefined || split.port === '') return first;
+  return `${first.includes(':') ? `[${first}]` : first}:${split.port}`;
 }
 
 function parseSignedSeconds(text: string): number {
@@ -123,7 +119,7 @@ function vectorFunctions(): Record<string, TemplateFunction> {
       const list = listArg(args, 1);
       context.charge(list.items.length);
       const sorted = list.items.toSorted((a, b) => compareBytes(sampleLabel(a, name), sampleLabel(b, name)));
-      return new TemplateList(sorted, { typeName: list.typeName });
+      return list.with(sorted);
     }),
   };
 }
@@ -138,7 +134,7 @@ function timeFunctions(deps: PrometheusTemplateDeps): Record<string, TemplateFun
     toDuration: templateFunction(1, 1, (args) => {
       const seconds = toFloat(args[0] ?? null);
       if (!Number.isFinite(seconds)) throw new TemplateValueError('value is NaN or Inf');
-      return TemplateDuration.ofSeconds(seconds);
+      return new TemplateDuration(BigInt(Math.trunc(Math.max(-1e10, Math.min(1e10, seconds)) * 1e9)));
     }),
     now: templateFunction(0, 0, () => deps.timeMs / 1000),
     parseDuration: templateFunction(1, 1, (args) => parseSignedSeconds(stringArg(args, 0))),
@@ -155,14 +151,14 @@ export function prometheusFunctions(deps: PrometheusTemplateDeps): TemplateFunct
       context.charge(queryCost);
       const samples = await deps.query(stringArg(args, 0), context.signal);
       context.charge(samples.length);
-      return new TemplateList(samples.map(sampleValue), { typeName: 'template.queryResult' });
+      return new TemplateList(samples.map(sampleStruct), { typeName: 'template.queryResult' });
     }),
     args: templateFunction(
       0,
       Number.POSITIVE_INFINITY,
       (args) => new TemplateMap(new Map(args.map((arg, i) => [`arg${i}`, arg]))),
     ),
-    title: textToText(title),
+    title: textToText((text) => title(text, 'keep')),
     graphLink: textToText((expr) => graphLink(expr, 0)),
     tableLink: textToText((expr) => graphLink(expr, 1)),
     stripPort: textToText((text) => splitHostPort(text)?.host ?? text),

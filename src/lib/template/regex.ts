@@ -68,6 +68,8 @@ export function regexReplaceAll(
   let at = 0;
   while (matcher.find()) {
     context.charge(1);
+    // Go skips an empty match directly after another match, so `.*` is replaced once.
+    if (at > 0 && matcher.end() === at) continue;
     out.add(text.slice(at, matcher.start()));
     out.add(
       replacement.replace(reference, (_, dollar, braced, bare) => {

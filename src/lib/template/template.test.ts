@@ -174,6 +174,7 @@ const cases: readonly (readonly [title: string, text: string, output: string])[]
     '{{ toUpper "aB" }} {{ toLower "aB" }} {{ title "aa bB CC" }}',
     'AB ab Aa BB CC',
   ],
+  ['title takes a host name as one word', '{{ "oven.bakery.example" | title }}', 'Oven.bakery.example'],
   [
     'match and reReplaceAll',
     // biome-ignore lint/suspicious/noTemplateCurlyInString: Go's group reference.
@@ -269,6 +270,13 @@ const hostile: readonly (readonly [string, string, RegExp])[] = [
     '{{ $x := args 1 }}{{ range 40 }}{{ $x = args $x $x }}{{ end }}{{ $x }}',
     /exceeds 1048576 characters/,
   ],
+  ['a long layout', '{{ (toTime 0).Format (printf "%020000d" 1) }}', /layout exceeds/],
+  [
+    'growing bytes',
+    '{{ $b := (toTime 0).MarshalText }}{{ range 9999 }}{{ $b = (toTime 0).AppendText $b }}{{ end }}',
+    /list exceeds/,
+  ],
+  ['wide formats', '{{ range 1000 }}{{ $x := printf "%1000000d" 1 }}{{ end }}', /too many steps/],
   ['many queries', '{{ range 1000 }}{{ $x := query "m" }}{{ end }}', /too many steps/],
   [
     'slow regular expressions',

@@ -1,78 +1,99 @@
-/** Reads a time in one of Go's layouts made of numeric fields, month names and offsets. */
+/** Reads a time in one of Go's layouts. Without an offset it is in UTC. */
+import { TemplateLocation } from './location.ts';
 import { TemplateTime } from './time.ts';
+import { dayNames, layoutPattern, monthNames } from './time_layout.ts';
 
-const months: readonly string[] = [
-  'jan',
-  'feb',
-  'mar',
-  'apr',
-  'may',
-  'jun',
-  'jul',
-  'aug',
-  'sep',
-  'oct',
-  'nov',
-  'dec',
-];
+type Field = readonly [name: string, pattern: string];
 
-const fields: Readonly<Record<string, readonly [string, string]>> = {
-  '2006': ['year', '(\\d{4})'],
-  '01': ['month', '(\\d{2})'],
-  '1': ['month', '(\\d{1,2})'],
-  January: ['monthName', '([A-Za-z]+)'],
-  Jan: ['monthName', '([A-Za-z]{3})'],
-  '02': ['day', '(\\d{2})'],
-  _2: ['day', '([ \\d]\\d)'],
-  '2': ['day', '(\\d{1,2})'],
-  '15': ['hour', '(\\d{2})'],
-  '04': ['minute', '(\\d{2})'],
-  '05': ['second', '(\\d{2}(?:\\.\\d{1,9})?)'],
-  'Z07:00': ['offset', '(Z|[+-]\\d{2}:\\d{2})'],
-  '-07:00': ['offset', '([+-]\\d{2}:\\d{2})'],
-  '-0700': ['offset', '([+-]\\d{4})'],
-  Monday: ['ignored', '([A-Za-z]+)'],
-  Mon: ['ignored', '([A-Za-z]{3})'],
-  MST: ['ignored', '([A-Z]{3,5})'],
+const anyOf = (names: readonly string[], length?: number): string =>
+  `(?i:${names.map((name) => name.slice(0, length)).join('|')})`;
+const [two, oneOrTwo] = ['\\d\\d', '\\d\\d?'];
+
+const fields: Readonly<Record<string, Field>> = {
+  '2006': ['year', '\\d{4}'],
+  '06': ['shortYear', two],
+  '01': ['month', two],
+  '1': ['month', oneOrTwo],
+  January: ['monthName', anyOf(monthNames)],
+  Jan: ['monthName', anyOf(monthNames, 3)],
+  '02': ['day', two],
+  _2: ['day', ` ?${oneOrTwo}`],
+  '2': ['day', oneOrTwo],
+  '002': ['yearDay', '\\d{3}'],
+  __2: ['yearDay', ' {0,2}\\d{1,3}'],
+  '15': ['hour', oneOrTwo],
+  '03': ['hour12', two],
+  '3': ['hour12', oneOrTwo],
+  PM: ['half', '[AP]M'],
+  pm: ['half', '[ap]m'],
+  '04': ['minute', two],
+  '4': ['minute', oneOrTwo],
+  // A fraction may follow the seconds, whether the layout has one or not.
+  '05': ['second', `${two}(?:[.,]\\d+)?`],
+  '5': ['second', `${oneOrTwo}(?:[.,]\\d+)?`],
+  Monday: ['ignored', anyOf(dayNames)],
+  Mon: ['ignored', anyOf(dayNames, 3)],
+  MST: ['ignored', '[A-Z]{3,5}'],
 };
 
-const chunk = /January|Jan|Monday|Mon|MST|2006|01|02|_2|04|05|15|Z07:00|-07:00|-0700|1|2|\.0+|\.9+/g;
-
-function offsetMs(text: string): number {
-  const match = /^([+-])(\d\d):?(\d\d)$/.exec(text);
-  if (match === null) return 0;
-  const minutes = Number(match[2]) * 60 + Number(match[3]);
-  return (match[1] === '-' ? -minutes : minutes) * 60_000;
+function fieldOf(chunk: string): Field {
+  if (/^[.,]/.test(chunk)) return ['ignored', ''];
+  return (
+    fields[chunk] ?? [
+      'offset',
+      `${chunk.startsWith('Z') ? 'Z|' : ''}[+-]${chunk.slice(1).replace(/\d/g, '\\d')}`,
+    ]
+  );
 }
 
-/** undefined when the text does not have the layout, or names no real day or time. */
-export function parseTimeLayout(layout: string, text: string): TemplateTime | undefined {
-  const names: string[] = [];
-  let pattern = '';
-  let at = 0;
-  const literal = (part: string): string => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  for (const match of layout.matchAll(chunk)) {
-    pattern += literal(layout.slice(at, match.index));
-    at = match.index + match[0].length;
-    const field = fields[match[0]];
-    // Fractions are read with the seconds before them.
-    if (field === undefined) continue;
-    names.push(field[0]);
-    pattern += field[1];
+/** Each field has one place, so that a layout of adjacent numbers cannot make a match take exponential time. */
+function readFields(layout: string, text: string): Map<string, string> | undefined {
+  const found = new Map<string, string>();
+  let [layoutAt, textAt] = [0, 0];
+  for (const { 0: chunk, index } of layout.matchAll(layoutPattern)) {
+    const [name, pattern] = fieldOf(chunk);
+    const match = new RegExp(`^${RegExp.escape(layout.slice(layoutAt, index))}(${pattern})`).exec(
+      text.slice(textAt),
+    );
+    if (match === null) return undefined;
+    found.set(name, match[1] ?? '');
+    [layoutAt, textAt] = [index + chunk.length, textAt + match[0].length];
   }
-  const found = new RegExp(`^${pattern}${literal(layout.slice(at))}$`).exec(text);
-  if (found === null) return undefined;
-  const part = new Map(names.map((name, i) => [name, found[i + 1] ?? '']));
-  const monthName = part.get('monthName')?.slice(0, 3).toLowerCase();
-  const month = monthName === undefined ? Number(part.get('month') ?? 1) : months.indexOf(monthName) + 1;
-  const day = Number(part.get('day') ?? 1);
-  const date = new Date(0);
-  date.setUTCFullYear(Number(part.get('year') ?? 0), month - 1, day);
-  if (month < 1 || date.getUTCMonth() !== month - 1 || date.getUTCDate() !== day) return undefined;
-  const [hour, minute, second] = [part.get('hour'), part.get('minute'), part.get('second')].map((v) =>
-    Number(v ?? 0),
+  return text.slice(textAt) === layout.slice(layoutAt) ? found : undefined;
+}
+
+/** Throws RangeError. */
+function timeOf(found: ReadonlyMap<string, string>): TemplateTime {
+  const number = (name: string, absent: number): number =>
+    Number.parseInt(found.get(name) ?? `${absent}`, 10);
+  const shortYear = number('shortYear', -1);
+  const year = number('year', shortYear < 0 ? 0 : shortYear + (shortYear >= 69 ? 1900 : 2000));
+  const monthName = new RegExp(`^${found.get('monthName') ?? ''}`, 'i');
+  const month = number('month', 1 + monthNames.findIndex((name) => monthName.test(name)));
+  const [hour12, half] = [number('hour12', 0), found.get('half')?.toUpperCase()];
+  const hour = number('hour', half === undefined ? hour12 : (hour12 % 12) + (half === 'PM' ? 12 : 0));
+  let wall = new Temporal.PlainDateTime(
+    year,
+    month,
+    number('day', 1),
+    hour,
+    number('minute', 0),
+    number('second', 0),
   );
-  if ((hour ?? 0) > 23 || (minute ?? 0) > 59 || (second ?? 0) >= 60) return undefined;
-  const clockMs = ((hour ?? 0) * 60 + (minute ?? 0)) * 60_000 + (second ?? 0) * 1000;
-  return new TemplateTime(date.getTime() + clockMs - offsetMs(part.get('offset') ?? ''));
+  if (found.has('yearDay')) wall = wall.with({ month: 1, day: 1 }).add({ days: number('yearDay', 1) - 1 });
+  if (hour12 > 12 || wall.year !== year) throw new RangeError('out of range');
+  const [, fraction = ''] = found.get('second')?.split(/[.,]/) ?? [];
+  const location = TemplateLocation.ofOffset((found.get('offset') ?? 'Z').replaceAll(':', '').slice(0, 5));
+  const { epochNanoseconds } = wall.toZonedDateTime(location.zoneId);
+  return new TemplateTime(epochNanoseconds + BigInt(fraction.slice(0, 9).padEnd(9, '0')), location);
+}
+
+/** Undefined when the text does not have the layout, or names no real day or time. */
+export function parseTimeLayout(layout: string, text: string): TemplateTime | undefined {
+  const found = readFields(layout, text);
+  try {
+    return found && timeOf(found);
+  } catch {
+    return undefined;
+  }
 }

@@ -1,23 +1,21 @@
 /**
  * The values that templates compute with. Go's kinds that templates can tell apart map to JavaScript as:
- * int → bigint, float64 → number, string, bool, nil → null; collections and times are the classes below.
+ * int → bigint, float64 → number, string, bool, nil → null; collections are the classes below.
  * The distinction of int and float matters: `eq $value 1` is an error in Go, and `%d` refuses a float.
  */
 import { compareBytes } from '../model/index.ts';
 import { TemplateValueError } from './errors.ts';
-import type { TemplateDuration, TemplateTime } from './time.ts';
 
 export type TemplateValue =
-  | null
-  | boolean
-  | bigint
-  | number
-  | string
-  | TemplateList
-  | TemplateMap
-  | TemplateStruct
-  | TemplateTime
-  | TemplateDuration;
+  null | boolean | bigint | number | string | TemplateList | TemplateMap | TemplateStruct | TemplateObject;
+
+/** A value that shows templates only its methods: a time, a histogram, or an integer of another type than `int`. */
+export interface TemplateObject {
+  readonly typeName: string;
+  /** Set for an integer. */
+  readonly value?: bigint;
+  method(name: string): TemplateFunction | undefined;
+}
 
 /** Work accounting and surroundings handed to every function. */
 export interface CallContext {
@@ -35,20 +33,52 @@ export interface TemplateFunction {
   call(args: readonly TemplateValue[], context: CallContext): TemplateValue | Promise<TemplateValue>;
 }
 
-export type Methods = Readonly<Record<string, TemplateFunction>>;
+const noMethods = {};
 
-const noMethods: Methods = {};
+/** The methods that all values of a class share. */
+export type MethodTable<T> = Readonly<
+  Record<
+    string,
+    readonly [
+      argCount: number,
+      call: (receiver: T, args: readonly TemplateValue[], context: CallContext) => TemplateValue,
+    ]
+  >
+>;
+
+export function boundMethod<T>(
+  table: MethodTable<T>,
+  receiver: T,
+  name: string,
+): TemplateFunction | undefined {
+  const method = Object.hasOwn(table, name) ? table[name] : undefined;
+  return (
+    method && templateFunction(method[0], method[0], (args, context) => method[1](receiver, args, context))
+  );
+}
 
 export class TemplateList {
   readonly items: readonly TemplateValue[];
-  readonly methods: Methods;
   /** How Go names the type, for messages. */
   readonly typeName: string;
+  readonly #methods: MethodTable<TemplateList>;
 
-  constructor(items: readonly TemplateValue[], options: { methods?: Methods; typeName?: string } = {}) {
+  constructor(
+    items: readonly TemplateValue[],
+    options: { methods?: MethodTable<TemplateList>; typeName?: string } = {},
+  ) {
     this.items = items;
-    this.methods = options.methods ?? noMethods;
+    this.#methods = options.methods ?? noMethods;
     this.typeName = options.typeName ?? '[]interface {}';
+  }
+
+  method(name: string): TemplateFunction | undefined {
+    return boundMethod(this.#methods, this, name);
+  }
+
+  /** A list of the same type. */
+  with(items: readonly TemplateValue[]): TemplateList {
+    return new TemplateList(items, { methods: this.#methods, typeName: this.typeName });
   }
 }
 
@@ -57,17 +87,21 @@ export class TemplateMap {
   readonly entries: ReadonlyMap<string, TemplateValue>;
   /** The value of an absent key: '' for maps of strings, null otherwise. */
   readonly missing: TemplateValue;
-  readonly methods: Methods;
   readonly typeName: string;
+  readonly #methods: MethodTable<TemplateMap>;
 
   constructor(
     entries: ReadonlyMap<string, TemplateValue>,
-    options: { missing?: TemplateValue; methods?: Methods; typeName?: string } = {},
+    options: { missing?: TemplateValue; methods?: MethodTable<TemplateMap>; typeName?: string } = {},
   ) {
     this.entries = entries;
     this.missing = options.missing ?? null;
-    this.methods = options.methods ?? noMethods;
+    this.#methods = options.methods ?? noMethods;
     this.typeName = options.typeName ?? 'map[string]interface {}';
+  }
+
+  method(name: string): TemplateFunction | undefined {
+    return boundMethod(this.#methods, this, name);
   }
 
   get(key: string): TemplateValue {
@@ -94,17 +128,19 @@ export class TemplateStruct {
   readonly fields: ReadonlyMap<string, TemplateValue>;
   /** JSON names where they differ from the fields' names. */
   readonly jsonNames: Readonly<Record<string, string>>;
-  readonly methods: Methods;
 
   constructor(
     typeName: string,
     fields: Readonly<Record<string, TemplateValue>>,
-    options: { jsonNames?: Readonly<Record<string, string>>; methods?: Methods } = {},
+    options: { jsonNames?: Readonly<Record<string, string>> } = {},
   ) {
     this.typeName = typeName;
     this.fields = new Map(Object.entries(fields));
     this.jsonNames = options.jsonNames ?? {};
-    this.methods = options.methods ?? noMethods;
+  }
+
+  method(): undefined {
+    return undefined;
   }
 }
 
@@ -140,7 +176,7 @@ export function isTrue(value: TemplateValue): boolean {
     default:
       if (value instanceof TemplateList) return value.items.length > 0;
       if (value instanceof TemplateMap) return value.entries.size > 0;
-      return true;
+      return value instanceof TemplateStruct || value.value !== 0n;
   }
 }
 

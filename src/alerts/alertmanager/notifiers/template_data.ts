@@ -1,5 +1,7 @@
 /** A notification as templates see it: Alertmanager's Data, Alerts and KV with their methods. */
 import {
+  listArg,
+  type MethodTable,
   stringArg,
   stringList,
   TemplateList,
@@ -7,57 +9,62 @@ import {
   TemplateStruct,
   TemplateTime,
   type TemplateValue,
-  templateFunction,
   zeroTimeMs,
 } from '../../../lib/template/index.ts';
 import type { NotifiedAlert } from '../notification_log.ts';
 import type { NotificationPayload } from '../payload.ts';
 
-type Pairs = readonly (readonly [string, string])[];
+const pairOf = (item: TemplateValue, field: 'Name' | 'Value'): string =>
+  String((item as TemplateStruct).fields.get(field));
+
+const pairsMethods: MethodTable<TemplateList> = {
+  Names: [0, ({ items }) => stringList(items.map((pair) => pairOf(pair, 'Name')))],
+  Values: [0, ({ items }) => stringList(items.map((pair) => pairOf(pair, 'Value')))],
+  String: [
+    0,
+    ({ items }) => items.map((pair) => `${pairOf(pair, 'Name')}=${pairOf(pair, 'Value')}`).join(', '),
+  ],
+};
 
 /** `alertname` first, then by name. */
-function sortedPairs(record: Readonly<Record<string, string>>): Pairs {
-  const rank = (name: string): string => (name === 'alertname' ? '0' : `1${name}`);
-  return Object.entries(record).sort((a, b) => (rank(a[0]) < rank(b[0]) ? -1 : 1));
+function namesOf(set: TemplateMap): string[] {
+  const others = set.sortedKeys().filter((name) => name !== 'alertname');
+  return set.entries.has('alertname') ? ['alertname', ...others] : others;
 }
 
-const names = (pairs: Pairs): TemplateList => stringList(pairs.map(([name]) => name));
-const values = (pairs: Pairs): TemplateList => stringList(pairs.map(([, value]) => value));
-const pairsText = (pairs: Pairs): string => pairs.map(([name, value]) => `${name}=${value}`).join(', ');
-
-function pairList(pairs: Pairs): TemplateList {
-  const items = pairs.map(
-    ([name, value]) => new TemplateStruct('template.Pair', { Name: name, Value: value }),
-  );
-  return new TemplateList(items, {
-    typeName: 'template.Pairs',
-    methods: {
-      Names: templateFunction(0, 0, () => names(pairs)),
-      Values: templateFunction(0, 0, () => values(pairs)),
-      String: templateFunction(0, 0, () => pairsText(pairs)),
+const keyValueMethods: MethodTable<TemplateMap> = {
+  SortedPairs: [
+    0,
+    (set) =>
+      new TemplateList(
+        namesOf(set).map((name) => new TemplateStruct('template.Pair', { Name: name, Value: set.get(name) })),
+        { typeName: 'template.Pairs', methods: pairsMethods },
+      ),
+  ],
+  Names: [0, (set) => stringList(namesOf(set))],
+  Values: [0, (set) => stringList(namesOf(set).map((name) => String(set.get(name))))],
+  String: [
+    0,
+    (set) =>
+      namesOf(set)
+        .map((name) => `${name}=${set.get(name)}`)
+        .join(', '),
+  ],
+  Remove: [
+    1,
+    ({ entries }, args) => {
+      const items = args[0] === null ? [] : listArg(args, 0).items;
+      const removed = new Set(items.map((_, i) => stringArg(items, i)));
+      return keyValues([...entries].filter(([name]) => !removed.has(name)));
     },
-  });
-}
+  ],
+};
+
+const keyValueType = { missing: '', typeName: 'template.KV', methods: keyValueMethods };
 
 /** A set of labels or annotations. */
-function keyValues(record: Readonly<Record<string, string>>): TemplateMap {
-  const pairs = sortedPairs(record);
-  return new TemplateMap(new Map<string, TemplateValue>(pairs), {
-    missing: '',
-    typeName: 'template.KV',
-    methods: {
-      SortedPairs: templateFunction(0, 0, () => pairList(pairs)),
-      Names: templateFunction(0, 0, () => names(pairs)),
-      Values: templateFunction(0, 0, () => values(pairs)),
-      String: templateFunction(0, 0, () => pairsText(pairs)),
-      Remove: templateFunction(1, 1, (args) => {
-        const list = args[0];
-        const items = list instanceof TemplateList ? list.items : [];
-        const removed = new Set(items.map((_, i) => stringArg(items, i)));
-        return keyValues(Object.fromEntries(pairs.filter(([name]) => !removed.has(name))));
-      }),
-    },
-  });
+function keyValues(pairs: Iterable<readonly [string, TemplateValue]>): TemplateMap {
+  return new TemplateMap(new Map(pairs), keyValueType);
 }
 
 function alertStruct(alert: NotifiedAlert): TemplateStruct {
@@ -65,10 +72,10 @@ function alertStruct(alert: NotifiedAlert): TemplateStruct {
     'template.Alert',
     {
       Status: alert.endsAtMs === undefined ? 'firing' : 'resolved',
-      Labels: keyValues(alert.labels),
-      Annotations: keyValues(alert.annotations),
-      StartsAt: new TemplateTime(alert.startsAtMs),
-      EndsAt: new TemplateTime(alert.endsAtMs ?? zeroTimeMs),
+      Labels: keyValues(Object.entries(alert.labels)),
+      Annotations: keyValues(Object.entries(alert.annotations)),
+      StartsAt: TemplateTime.ofMs(alert.startsAtMs),
+      EndsAt: TemplateTime.ofMs(alert.endsAtMs ?? zeroTimeMs),
       GeneratorURL: alert.generatorUrl,
       Fingerprint: alert.fingerprint,
     },
@@ -86,14 +93,19 @@ function alertStruct(alert: NotifiedAlert): TemplateStruct {
   );
 }
 
-function alertList(alerts: readonly TemplateStruct[]): TemplateList {
-  const only = (status: string) =>
-    templateFunction(0, 0, () => alertList(alerts.filter((alert) => alert.fields.get('Status') === status)));
-  return new TemplateList(alerts, {
-    typeName: 'template.Alerts',
-    methods: { Firing: only('firing'), Resolved: only('resolved') },
-  });
-}
+const withStatus = ({ items }: TemplateList, status: string): TemplateList =>
+  new TemplateList(
+    items.filter((alert) => (alert as TemplateStruct).fields.get('Status') === status),
+    {
+      typeName: '[]template.Alert',
+      methods: alertsMethods,
+    },
+  );
+
+const alertsMethods: MethodTable<TemplateList> = {
+  Firing: [0, (alerts) => withStatus(alerts, 'firing')],
+  Resolved: [0, (alerts) => withStatus(alerts, 'resolved')],
+};
 
 /** `.` of notification templates. */
 export function templateData(payload: NotificationPayload, alerts: readonly NotifiedAlert[]): TemplateStruct {
@@ -102,12 +114,15 @@ export function templateData(payload: NotificationPayload, alerts: readonly Noti
     {
       Receiver: payload.receiver,
       Status: payload.status,
-      Alerts: alertList(alerts.map(alertStruct)),
+      Alerts: new TemplateList(alerts.map(alertStruct), {
+        typeName: 'template.Alerts',
+        methods: alertsMethods,
+      }),
       NotificationReason: payload.notification_reason,
-      GroupLabels: keyValues(payload.groupLabels),
-      CommonLabels: keyValues(payload.commonLabels),
-      CommonAnnotations: keyValues(payload.commonAnnotations),
-      RouteLabels: keyValues(payload.routeLabels ?? {}),
+      GroupLabels: keyValues(Object.entries(payload.groupLabels)),
+      CommonLabels: keyValues(Object.entries(payload.commonLabels)),
+      CommonAnnotations: keyValues(Object.entries(payload.commonAnnotations)),
+      RouteLabels: keyValues(Object.entries(payload.routeLabels ?? {})),
       ExternalURL: payload.externalURL,
     },
     {

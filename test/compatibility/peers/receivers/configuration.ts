@@ -221,7 +221,8 @@ const templateFile = `file body {{ .Receiver }}
 {{ define "slack.default.text" }}{{ template "pagerduty.default.instances" .Alerts }}{{ end }}
 {{ define "times" }}{{ $t := .StartsAt }}
 {{ range stringSlice "Asia/Tokyo" "Europe/Berlin" "Asia/Kolkata" "America/Sao_Paulo" "Australia/Sydney" "Europe/Moscow" }}{{ tz . $t }} {{ tz . ($t.Add 15768000e9) }}
-{{ end }}{{ ($t.Add 28800e9).Format "15:04" }} {{ $t.Local.Unix }} {{ $t.Truncate 60e9 }} {{ (($t.Add 1600e6).Sub $t).Round 1e9 }}{{ end }}
+{{ end }}{{ ($t.Add 28800e9).Format "15:04" }} {{ $t.Local.Unix }} {{ $t.Truncate 60e9 }} {{ (($t.Add 1600e6).Sub $t).Round 1e9 }}
+{{ $t.AddDate 0 1 3 }} {{ $t.In (tz "Asia/Tokyo" $t).Location }} {{ $t.Location }} {{ $t.IsDST }} {{ eq $t.Weekday 0 }} {{ title "oven.bakery.example" }}{{ end }}
 {{ define "page" }}{{ $v := .CommonLabels.team }}<!-- hidden {{ $v }} --><title>{{ $v }}</title>1 < 2 {{ $v }} {{ $v | safeHtml }} {{ $v | html }}
 <a title='{{ $v }}' id={{ $v }} href="{{ .ExternalURL }}/{{ $v }}?q={{ $v }}&r={{ urlquery $v }}">{{ .CommonLabels.none }}</a>
 <a href="{{ "javascript:x" }}" style="color:{{ "red" }};top:{{ $v }}"><img src="{{ safeUrl "tel:1 2" }}" alt="{{ safeHtml $v }}">{{ end }}`;
