@@ -61,8 +61,13 @@ jobs:
           sparse-checkout: |
             config/testdata
             model/rulefmt/testdata
-            promql/promqltest/testdata
             web/api/v1/testdata
+      - uses: actions/checkout@v6
+        with:
+          repository: prometheus/prometheus
+          ref: 62fc2b1837608d83053f563e3159e87fc01ddba9
+          path: .cache/promqltest
+          sparse-checkout: promql/promqltest/testdata
       - uses: actions/checkout@v6
         with:
           repository: prometheus/alertmanager
@@ -82,6 +87,6 @@ jobs:
         env:
           TORCHRING_KUBE_UP: ${{ github.workspace }}/.ci/kind
           TORCHRING_REQUIRE_CONTAINERS: "yes"
-          TORCHRING_PROMQLTEST_DIR: .cache/prometheus
+          TORCHRING_PROMQLTEST_DIR: .cache/promqltest
           TORCHRING_CONFIG_CASES_DIR: .cache/prometheus:.cache/alertmanager
           TORCHRING_KUBE_PROMETHEUS_DIR: .cache/kube-prometheus/manifests

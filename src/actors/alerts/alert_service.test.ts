@@ -375,7 +375,7 @@ test('Retry-After extends the deadline of a notification once, however often the
   assert.doesNotMatch(await world.registry.metrics(), /notifications_failed_total.* 1/);
   reload();
   await world.scheduler.runFor(11_000);
-  assert.match(await world.registry.metrics(), /notifications_failed_total.*reason="clientError"\} 1/);
+  assert.match(await world.registry.metrics(), /notifications_failed_total.*reason="rateLimited"\} 1/);
 });
 
 test("a failing receiver is an error only while it is the admin's", async (context) => {

@@ -51,7 +51,13 @@ export class NotifyError extends CodedError {
 
 /** Alertmanager's values of the `reason` label of failed notifications. */
 export type FailureReason =
-  'clientError' | 'serverError' | 'contextCanceled' | 'contextDeadlineExceeded' | 'other';
+  | 'authError'
+  | 'rateLimited'
+  | 'clientError'
+  | 'serverError'
+  | 'contextCanceled'
+  | 'contextDeadlineExceeded'
+  | 'other';
 
 /** Any other error, such as that of a missing secret file, is final on this node. */
 export function toNotifyError(error: unknown): NotifyError {

@@ -29,6 +29,16 @@ export interface RuleConfig {
   readonly keepFiringForMs: number;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations: Readonly<Record<string, string>>;
+  readonly metadata?: RuleMetadata;
+}
+
+/** Describes the results of a recording rule. */
+interface RuleMetadata {
+  readonly help: string;
+  readonly type: string;
+  readonly unit: string;
+  /** The type and the unit become labels of the results. */
+  readonly setsLabels?: true;
 }
 
 /** A group as it was written. The rules API stores it as JSON in Raft and in backups, so later releases must be able to read it. */
@@ -77,6 +87,8 @@ export interface RuleFileChecks {
   readonly validateTemplate: (text: string) => string | undefined;
   /** Whether a valid expression has results without the label. */
   readonly dropsLabel?: (expr: string, label: string) => boolean;
+  /** The feature `type-and-unit-labels` is on. */
+  readonly hasTypeLabels?: boolean;
   /** Limits the total length of all strings, which YAML aliases can expand far beyond the file. Default: no limit. */
   readonly charactersMax?: number;
   /** Gets what is valid but has no effect. */
@@ -100,7 +112,33 @@ function placed<T extends object>(fields: Parameters<typeof decode.object<T>>[0]
   return decode.section<T, Placed<T>>(fields, (value, report) => ({ value, report }));
 }
 
-const rule = placed<RuleConfig>({
+const metricTypes = [
+  'counter',
+  'gauge',
+  'histogram',
+  'gaugehistogram',
+  'summary',
+  'info',
+  'stateset',
+  'unknown',
+];
+
+const ruleMetadata = decode.object<Omit<RuleMetadata, 'setsLabels'>>({
+  help: field('help', string),
+  type: field(
+    'type',
+    checked(string, (type) =>
+      type === '' || metricTypes.includes(type)
+        ? undefined
+        : `invalid metric type "${type}" in recording rule`,
+    ),
+  ),
+  unit: field('unit', string),
+});
+
+type RawRule = Omit<RuleConfig, 'metadata'> & { readonly metadata?: RuleMetadata | undefined };
+
+const rule = placed<RawRule>({
   record: field('record', string),
   alert: field('alert', string),
   expr: field('expr', string),
@@ -108,6 +146,7 @@ const rule = placed<RuleConfig>({
   keepFiringForMs: field('keep_firing_for', duration),
   labels: field('labels', decode.map(string)),
   annotations: field('annotations', decode.map(string)),
+  metadata: decode.newerField('metadata', optional(ruleMetadata)),
 });
 
 interface RawGroup
@@ -118,7 +157,7 @@ interface RawGroup
   readonly isAligned: boolean;
   readonly tenant: string | undefined;
   readonly sourceTenants: readonly string[];
-  readonly rules: readonly Placed<RuleConfig>[];
+  readonly rules: readonly Placed<RawRule>[];
 }
 
 const groupFields: Fields<RawGroup> = {
@@ -137,7 +176,7 @@ const groupFields: Fields<RawGroup> = {
     'source_tenants',
     list(checked(string, tenantProblem), { nullItem: 'a tenant is missing' }),
   ),
-  rules: field('rules', list(rule)),
+  rules: field('rules', list(rule, { skipsNull: true })),
 };
 
 interface RawFile {
@@ -201,7 +240,7 @@ export function parseRuleGroup(
   const used = { characters: 0 };
   const decoder = decode.section<RawGroup, GroupDefinition>(groupFields, (value, report, scope) => {
     if (scope !== undefined) checkGroups([{ value, report }], checks, used);
-    return definitionOf(value);
+    return definitionOf(value, checks);
   });
   const [first, second] = decodeYamlDocuments(text, optional(decoder), { file }).filter((one) => one);
   return second === undefined ? first : undefined;
@@ -224,10 +263,13 @@ interface RuleNamespace {
 function fileDecoder(checks: RuleFileChecks, used = { characters: 0 }): Decoder<RuleNamespace> {
   const sloIds = new Set<string>();
   const plain = decode.section<RawFile, RuleNamespace>(
-    { namespace: field('namespace', string), groups: field('groups', list(placed(groupFields))) },
+    {
+      namespace: field('namespace', string),
+      groups: field('groups', list(placed(groupFields), { skipsNull: true })),
+    },
     ({ namespace, groups }) => {
       checkGroups(groups, checks, used);
-      return { namespace, groups: groups.map(({ value }) => definitionOf(value)) };
+      return { namespace, groups: groups.map(({ value }) => definitionOf(value, checks)) };
     },
   );
   const expandSlos = (node: YamlNode, scope: Scope): RuleNamespace => {
@@ -247,7 +289,7 @@ function fileDecoder(checks: RuleFileChecks, used = { characters: 0 }): Decoder<
       const expanded = placedGroups(slo, checks, reportFirst);
       checkGroups(expanded, checks, used);
       if (!isValid()) break;
-      slos.push({ id: sloId(slo), source, groups: expanded.map(({ value }) => definitionOf(value)) });
+      slos.push({ id: sloId(slo), source, groups: expanded.map(({ value }) => definitionOf(value, checks)) });
     }
     return { namespace: '', groups: slos.flatMap(({ groups }) => groups), slos };
   };
@@ -282,7 +324,7 @@ const strategies: ReadonlyMap<string, PartialDataPolicy> = new Map([
 ]);
 
 /** Unused optional fields are absent, so that a group's digest is the same as on nodes of the previous release. */
-function definitionOf(raw: RawGroup): GroupDefinition {
+function definitionOf(raw: RawGroup, { hasTypeLabels }: RuleFileChecks): GroupDefinition {
   const { name, intervalMs, queryOffsetMs, evaluationDelayMs, limit, labels, tenant, sourceTenants } = raw;
   const partialData = isPolicy(raw.partialData)
     ? raw.partialData
@@ -293,7 +335,9 @@ function definitionOf(raw: RawGroup): GroupDefinition {
     queryOffsetMs: queryOffsetMs || (evaluationDelayMs ?? queryOffsetMs),
     limit,
     labels,
-    rules: raw.rules.map(({ value }) => value),
+    rules: raw.rules.map(({ value: { metadata, ...rest } }) =>
+      metadata ? { ...rest, metadata: { ...metadata, ...(hasTypeLabels && { setsLabels: true }) } } : rest,
+    ),
     ...(partialData && { partialData }),
     ...(evaluationDelayMs !== undefined && { writtenOffsets: { evaluationDelayMs, queryOffsetMs } }),
     ...(raw.isAligned && { isAligned: true }),
@@ -314,6 +358,7 @@ function charactersOf({ labels, rules }: RawGroup): number {
       inherited +
       lengthOf([value.alert, value.record, value.expr]) +
       ofMap(value.labels) +
+      lengthOf([value.metadata?.help ?? '', value.metadata?.unit ?? '']) +
       ofMap(value.annotations),
     0,
   );
@@ -347,7 +392,7 @@ function checkGroups(
       const prefix = `group "${value.name}", rule ${index + 1}, "${name}": `;
       checkRule(placedRule.value, (message, at) => placedRule.report(prefix + message, at), checks);
     }
-    checks.validateGroup?.(definitionOf(value), (message, at) =>
+    checks.validateGroup?.(definitionOf(value, checks), (message, at) =>
       typeof at === 'string' ? report(message, at) : value.rules[at]?.report(message),
     );
   }
@@ -376,7 +421,7 @@ function checkLabels(labels: Readonly<Record<string, string>>, report: Report): 
   }
 }
 
-function checkRule(config: RuleConfig, report: Report, checks: RuleFileChecks): void {
+function checkRule(config: RawRule, report: Report, checks: RuleFileChecks): void {
   if (config.record !== '' && config.alert !== '') {
     report("only one of 'record' and 'alert' must be set", 'alert');
   }
@@ -387,6 +432,7 @@ function checkRule(config: RuleConfig, report: Report, checks: RuleFileChecks): 
     if (problem !== undefined) report(`could not parse expression: ${problem}`, 'expr');
   }
   if (config.record !== '') checkRecording(config, report);
+  else if (config.metadata !== undefined) report("invalid field 'metadata' in alerting rule", 'metadata');
   checkLabels(config.labels, report);
   for (const name of Object.keys(config.annotations)) {
     if (!isValidLabelName(name)) report(`invalid annotation name: ${name}`, 'annotations');
@@ -394,7 +440,7 @@ function checkRule(config: RuleConfig, report: Report, checks: RuleFileChecks): 
   if (config.alert !== '') checkTemplates(config, report, checks);
 }
 
-function checkRecording(config: RuleConfig, report: Report): void {
+function checkRecording(config: RawRule, report: Report): void {
   if (Object.keys(config.annotations).length > 0) {
     report("invalid field 'annotations' in recording rule", 'annotations');
   }
@@ -408,7 +454,7 @@ function checkRecording(config: RuleConfig, report: Report): void {
   }
 }
 
-function checkTemplates(config: RuleConfig, report: Report, checks: RuleFileChecks): void {
+function checkTemplates(config: RawRule, report: Report, checks: RuleFileChecks): void {
   for (const [kind, at, texts] of [
     ['label', 'labels', config.labels],
     ['annotation', 'annotations', config.annotations],

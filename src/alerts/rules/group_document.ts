@@ -25,6 +25,11 @@ export function groupDocument(group: GroupDefinition): object {
       keep_firing_for: duration(rule.keepFiringForMs || undefined),
       labels: nonEmpty(rule.labels),
       annotations: nonEmpty(rule.annotations),
+      metadata: rule.metadata && {
+        help: rule.metadata.help || undefined,
+        type: rule.metadata.type || undefined,
+        unit: rule.metadata.unit || undefined,
+      },
     })),
   };
 }

@@ -15,14 +15,22 @@ import { DuplicateLabelsError, PartialDataError, RuleLimitError } from './errors
 import { RuleStatus } from './rule_status.ts';
 import type { VectorSample } from './types.ts';
 
+/** Replace both labels, so an empty value removes that of the result. */
+function typeLabels({ metadata }: RuleConfig): Record<string, string> {
+  if (metadata?.setsLabels !== true) return {};
+  const type = metadata.type === 'unknown' ? '' : metadata.type;
+  return type === '' && metadata.unit === '' ? {} : { __type__: type, __unit__: metadata.unit };
+}
+
 /** The name and the labels that all results of a recording rule have. */
-export function recordedLabels(group: RuleGroupConfig, { labels, record }: RuleConfig): Labels {
+export function recordedLabels(group: RuleGroupConfig, rule: RuleConfig): Labels {
   const tenant = group.confinement?.tenant;
   return Labels.fromRecord({
     ...group.labels,
-    ...labels,
+    ...rule.labels,
+    ...typeLabels(rule),
     ...(tenant && { [tenant.label]: tenant.value }),
-    [metricNameLabel]: record,
+    [metricNameLabel]: rule.record,
   });
 }
 
@@ -44,7 +52,11 @@ export class RecordingRule {
     this.config = options.config;
     this.name = options.config.record;
     this.labels = Labels.fromRecord({ ...options.groupLabels, ...options.config.labels });
-    const added: [string, string][] = [[metricNameLabel, this.name], ...this.labels];
+    const added: [string, string][] = [
+      [metricNameLabel, this.name],
+      ...this.labels,
+      ...Object.entries(typeLabels(this.config)),
+    ];
     this.#rename = labelCache.memoize(`record ${JSON.stringify(added)}`, (labels) =>
       added.reduce((result, [name, value]) => result.with(name, value), labels),
     );

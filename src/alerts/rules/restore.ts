@@ -8,6 +8,7 @@ import {
   isStaleNaN,
   Matcher,
   MatchType,
+  metadataLabels,
   metricNameLabel,
   type SeriesColumns,
 } from '../../lib/model/index.ts';
@@ -36,7 +37,7 @@ export function stateMatchers(rule: AlertingRule): Matcher[] {
     Matcher.create(MatchType.Equal, alertNameLabel, rule.name),
   ];
   for (const [name, value] of rule.labels) {
-    if (!value.includes('{{') && name !== alertNameLabel)
+    if (!value.includes('{{') && name !== alertNameLabel && !metadataLabels.has(name))
       matchers.push(Matcher.create(MatchType.Equal, name, value));
   }
   return matchers;
@@ -58,7 +59,7 @@ export async function recordedAlerts(
     const last = timestamps.length - 1;
     if (last < 0 || isStaleNaN(values, last)) return;
     const [activeAtMs, ageMs] = [(values[last] as number) * 1000, timeMs - (timestamps[last] as number)];
-    recorded.set(labels.withoutMetricName().key(), { activeAtMs, ageMs });
+    recorded.set(labels.without(metadataLabels).key(), { activeAtMs, ageMs });
   });
   return recorded;
 }

@@ -29,9 +29,6 @@ interface RobotServer {
   readonly subnet: { ip: string; mask: string }[] | null;
 }
 
-/** Prometheus' value for a missing public address, which relabeling rules match. */
-const noAddress = '<nil>';
-
 const endpointOr = (url: string): string => process.env['TORCHRING_HETZNER_ENDPOINT'] || url;
 
 export function createHetznerDiscovery(config: HetznerSdConfig, deps: DiscoveryDeps): Discovery {
@@ -62,18 +59,18 @@ async function listCloud(
 
 function cloudMeta(server: CloudServer, networkNames: ReadonlyMap<number, string>, port: number): Meta {
   const { location, image, server_type: type } = server;
-  const address = server.public_net.ipv4?.ip ?? noAddress;
+  const address = server.public_net.ipv4?.ip;
   const privateAddresses = (server.private_net ?? [])
     .filter(({ network }) => networkNames.has(network))
     .map(({ network, ip }) => [networkNames.get(network), ip]);
   return {
-    __address__: hostPort(address, port),
+    __address__: address && hostPort(address, port),
     role: 'hcloud',
     server_id: server.id,
     server_name: server.name,
     server_status: server.status,
     public_ipv4: address,
-    public_ipv6_network: server.public_net.ipv6?.ip ?? noAddress,
+    public_ipv6_network: server.public_net.ipv6?.ip,
     hcloud_location: location?.name,
     hcloud_location_network_zone: location?.network_zone,
     hcloud_datacenter_location: location?.name,

@@ -98,7 +98,7 @@ function instanceMeta(instance: Instance, { tagSeparator }: LinodeSdConfig): Met
     gpus,
     specs_disk_bytes: disk * 2 ** 20,
     specs_memory_bytes: memory * 2 ** 20,
-    specs_transfer_bytes: transfer * 2 ** 20,
+    specs_transfer_bytes: transfer * 2 ** 30,
     specs_vcpus: vcpus,
     tags: enclosedIfAny(instance.tags, tagSeparator),
   };

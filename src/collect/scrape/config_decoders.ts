@@ -47,7 +47,9 @@ function checkProtocols(names: readonly string[], report: Report): readonly List
   if (names.length === 0) report('scrape_protocols cannot be empty', 'scrape_protocols');
   for (const name of names) {
     const protocol =
-      name === 'OpenMetricsText2.0.0' ? name : protocols.find((candidate) => candidate === name);
+      name === 'OpenMetricsText2.0.0' || name === 'OpenMetricsText2.0.0-rc'
+        ? name
+        : protocols.find((candidate) => candidate === name);
     if (protocol === undefined) report(`unknown scrape protocol ${name}, ${supported}`, 'scrape_protocols');
     else known.push(protocol);
     if (seen.has(name.toLowerCase())) {

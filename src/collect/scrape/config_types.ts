@@ -11,7 +11,7 @@ export interface ScrapeFeatures {
 }
 
 /** OpenMetrics 2.0 may be listed, but is never requested. */
-export type ListedProtocol = ScrapeProtocol | 'OpenMetricsText2.0.0';
+export type ListedProtocol = ScrapeProtocol | 'OpenMetricsText2.0.0' | 'OpenMetricsText2.0.0-rc';
 
 export type ScrapeProtocol =
   | 'PrometheusProto'

@@ -154,6 +154,15 @@ test('classic histograms convert to native ones with custom buckets, and count a
   assert.deepEqual(samples(await loop.scrape(3000)), ['g 1 @3000', 'h stale @3000']);
 });
 
+test('a classic histogram that has only a sum converts to nothing', async () => {
+  const loop = await loopOf(
+    ['# TYPE h histogram\nh_sum 2\ng 1\n'],
+    { convertClassicHistogramsToNhcb: true },
+    'text/plain',
+  );
+  assert.deepEqual(samples(await loop.scrape(1000)), ['g 1 @1000']);
+});
+
 const counterAt = (value: number, startMs: number): Uint8Array =>
   exposition(
     family('c_total', types.counter, [[message(3, double(1, value), timestamp(3, startMs))]]),

@@ -28,6 +28,8 @@ export interface QueueConfig {
   readonly retryOnHttp429: boolean;
   /** 0: samples are sent however old. */
   readonly sampleAgeLimitMs: number;
+  /** Has no effect: a request already has the series of whole targets. */
+  readonly shardByLabels?: readonly string[] | undefined;
 }
 
 export interface MetadataConfig {
@@ -72,6 +74,8 @@ export interface RemoteWriteConfig {
   readonly roundRobinDns: boolean;
   readonly failedRequestLogging: boolean;
   readonly convertNhcbToClassic: boolean;
+  /** The mode of remote write 2.0, which has no effect. */
+  readonly mode?: string | undefined;
   readonly protobufMessage: (typeof writeMessages)[number];
   readonly httpClientConfig: HttpClientConfig;
   readonly queueConfig: QueueConfig;
@@ -142,6 +146,7 @@ const queueConfig = decode.section<QueueConfig, QueueConfig>(
     maxBackoffMs: field('max_backoff', duration, 5000),
     retryOnHttp429: field('retry_on_http_429', bool),
     sampleAgeLimitMs: field('sample_age_limit', duration),
+    shardByLabels: newerField('shard_by_labels', decode.optionalList(decode.labelName)),
   },
   (queue, report, scope) => {
     if (scope?.context.compatibility !== '3.5') checkQueue(queue, report);
@@ -301,6 +306,7 @@ export const remoteWriteConfig: ObjectDecoder<RemoteWriteConfig> = decode.sectio
     roundRobinDns: field('round_robin_dns', bool),
     convertNhcbToClassic: newerField('convert_nhcb_to_classic', bool),
     failedRequestLogging: newerField('failed_request_logging', bool),
+    mode: newerField('mode', decode.optional(string)),
     protobufMessage: field('protobuf_message', string, 'prometheus.WriteRequest'),
     httpClientConfig: decode.inline(httpClient(false)),
     queueConfig: field('queue_config', queueConfig, queueConfig.initial()),
@@ -327,13 +333,24 @@ function finishWrite(raw: RawWrite, report: Report, _scope: Scope | undefined): 
       'protobuf_message',
     );
   }
+  const hasMode = raw.mode === 'stateless' || raw.mode === 'stateless-st';
+  if (!hasMode && raw.mode && raw.mode !== 'none')
+    report(`unknown remote write mode ${raw.mode}, supported: none, stateless, stateless-st`, 'mode');
+  if (hasMode && message === 'prometheus.WriteRequest')
+    report(`mode ${raw.mode} needs protobuf_message: io.prometheus.write.v2.Request`, 'mode');
   const clouds = [raw.sigv4, raw.azuread, raw.googleIam].filter((part) => part !== undefined).length;
   if (clouds + (hasAuthentication(raw.httpClientConfig) ? 1 : 0) > 1) {
     report(
       'at most one of basic_auth, authorization, oauth2, sigv4, azuread or google_iam must be configured',
     );
   }
-  return { ...raw, url: raw.url ?? '', protobufMessage: message ?? 'prometheus.WriteRequest' };
+  return {
+    ...raw,
+    url: raw.url ?? '',
+    protobufMessage: message ?? 'prometheus.WriteRequest',
+    mode: hasMode ? raw.mode : undefined,
+    sendNativeHistograms: raw.sendNativeHistograms || hasMode,
+  };
 }
 
 type RawRead = Omit<RemoteReadConfig, 'url'> & { readonly url: string | undefined };

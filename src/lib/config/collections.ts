@@ -13,7 +13,7 @@ function isNull(node: YamlNode): boolean {
 /** A list. `nullItem` refuses null items with that message; otherwise they are zero values. */
 export function list<T>(
   item: Decoder<T>,
-  options: { readonly nullItem?: string } = {},
+  options: { readonly nullItem?: string; readonly skipsNull?: boolean } = {},
 ): Decoder<readonly T[]> {
   return {
     zero: [],
@@ -22,10 +22,11 @@ export function list<T>(
         scope.problem(node, `expected a list, got ${nodeKind(node)}`);
         return [];
       }
-      return node.items.map((child, index) => {
+      return node.items.flatMap((child, index) => {
+        if (options.skipsNull === true && isNull(child)) return [];
         const at = scope.child(index);
         if (options.nullItem !== undefined && isNull(child)) at.problem(child, options.nullItem);
-        return decodeNode(item, child, at);
+        return [decodeNode(item, child, at)];
       });
     },
   };

@@ -32,6 +32,9 @@ export function placeOf(text: string): Place {
   let place = places.get(text);
   if (place === undefined) {
     place = placeAt(urlOf(text));
+    const written = /^\w+:\/\/[^/?#\\]*(\/[!-~]*?)(?:[?#]|$)/.exec(text)?.[1] ?? '';
+    // The URL standard resolves `.` and `..`, while Go sends them as they were written.
+    if (/\/\.\.?(?:\/|$)/.test(written)) place = { ...place, path: written + place.url.search };
     if (places.size >= placesMax) places.clear();
     places.set(text, place);
   }

@@ -123,6 +123,17 @@ test('credentials in the URL serve where no others are configured', async (conte
   assert.equal(shownUrl(`${own}/a`), `${url.replace('://', '://me:***@')}/a`);
 });
 
+test('dots in a path are sent as they were written', async (context) => {
+  const { url, seen } = await serve(context);
+  const dispatcher = await open(context);
+  const paths = ['/a/../metrics', '/./a/..?b=/../c', '/a/..b?c=/../d'];
+  for (const path of paths) await status(url + path, dispatcher, 'GET');
+  assert.deepEqual(
+    seen.map(({ path }) => path),
+    paths,
+  );
+});
+
 test('redirect loops end', async (context) => {
   const { url, seen } = await serve(context, '/302');
   const dispatcher = await open(context);

@@ -68,6 +68,7 @@ export function ruleFileChecks(enabledFeatures: readonly string[]): RuleFileChec
   const features = engineFeatures(enabledFeatures);
   return {
     validateExpr: (text) => problemOf(() => parseExpr(text, features)),
+    hasTypeLabels: features.typeAndUnitLabels === true,
     dropsLabel: (text, label) => dropsLabel(parseExpr(text, features), label),
     validateTemplate: (text) =>
       problemOf(() => validateTemplate(alertVariables + text, prometheusFunctionsForCheck)),

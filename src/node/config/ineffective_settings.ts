@@ -12,7 +12,7 @@ const separateEntriesMax = 9;
 const harmless = [
   /^--[\w.-]+: accepted for compatibility/,
   /^(section )?(runtime\.gogc|storage\.tsdb\.(chunk_encoding|stale_series_compaction_threshold)) has no effect/,
-  /^OpenMetricsText2/,
+  /^(OpenMetricsText2|queue_config\.shard_by_labels)/,
   /^section (tracing|event_recorder) of the Alertmanager/,
   /^(receiver|time interval) .* has no effect: no route (leads to|uses) it$/,
 ];

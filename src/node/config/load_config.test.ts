@@ -35,3 +35,19 @@ remote_write: [{url: 'http://a', convert_nhcb_to_classic: true, sigv4: {role_arn
   );
   await assert.rejects(said('runtime: {log_level: loud}'), /p\.yml.*unrecognized log level loud/s);
 });
+
+test('the settings of Prometheus 3.17 load, and are named because they have no effect', async () => {
+  const write = (mode: string, message = 'io.prometheus.write.v2.Request'): string =>
+    `remote_write: [{url: 'http://a', mode: ${mode}, protobuf_message: ${message}, queue_config: {shard_by_labels: [job]}}]`;
+  const scrape =
+    'scrape_configs: [{job_name: a, scrape_protocols: [OpenMetricsText2.0.0-rc, PrometheusProto]}]';
+  const named = async (text: string) => (await said(text)).map((line) => line.split(' ')[0]);
+  assert.deepEqual(await named(`${scrape}\n${write('stateless')}`), [
+    'OpenMetricsText2.0.0',
+    'remote_write.mode',
+    'queue_config.shard_by_labels',
+  ]);
+  assert.deepEqual(await named(write('none', 'prometheus.WriteRequest')), ['queue_config.shard_by_labels']);
+  await assert.rejects(said(write('quick')), /p\.yml.*unknown remote write mode quick/s);
+  await assert.rejects(said(write('stateless-st', 'prometheus.WriteRequest')), /needs protobuf_message/);
+});

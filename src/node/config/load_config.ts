@@ -130,10 +130,14 @@ export function notYetEffective(prometheus: PrometheusConfig): string[] {
   section(global.queryMaxSamplesRead > 0, 'global.query_max_samples_read');
   if (global.queryMaxDurationMs > 0)
     sentences.push('global.query_max_duration has no effect: use --query.timeout');
-  if (scrapeConfigs.some((job) => job.scrapeProtocols.includes('OpenMetricsText2.0.0')))
+  if (scrapeConfigs.some((job) => job.scrapeProtocols.some((name) => name.startsWith('OpenMetricsText2'))))
     sentences.push(
       'OpenMetricsText2.0.0 in scrape_protocols has no effect: scrapes request the other formats',
     );
+  if (prometheus.remoteWrite.some(({ mode }) => mode !== undefined))
+    sentences.push('remote_write.mode has no effect: all series are sent, as with mode: none');
+  if (prometheus.remoteWrite.some(({ queueConfig }) => queueConfig.shardByLabels?.length))
+    sentences.push('queue_config.shard_by_labels has no effect: requests are formed by shard');
   const { retention, staleSeriesCompactionThreshold, floatChunkEncoding } = prometheus.storage;
   if (retention.percentage > 0 && retention.sizeBytes > 0)
     sentences.push(

@@ -24,13 +24,13 @@ async function run(expr: string, mayHaveOlderNodes: boolean): Promise<{ rows: st
   };
 }
 
-test('until the upgrade is final, all nodes form the groups of `without` as release 0.10.0 does', async () => {
+test('while a node runs 0.10.0, all nodes form the groups of `without` as it does', async () => {
   const expr = 'sum without (instance) (m)';
   assert.deepEqual(await run(expr, true), { rows: ['{__type__="gauge"} 9'], isPushed: true });
   assert.deepEqual(await run(expr, false), { rows: ['{} 9'], isPushed: true });
 });
 
-test('until the upgrade is final, syntax that release 0.10.0 lacks is not sent to other nodes', async () => {
+test('while a node runs 0.10.0, syntax that it lacks is not sent to other nodes', async () => {
   for (const expr of ['sum(m bitand 1)', 'count(m{k8s.ns=""})', 'count(integral(m[1m]))']) {
     assert.deepEqual(await run(expr, true), { rows: ['{} 3'], isPushed: false }, expr);
     assert.deepEqual(await run(expr, false), { rows: ['{} 3'], isPushed: true }, expr);

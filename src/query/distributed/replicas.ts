@@ -69,7 +69,7 @@ export interface Replicas {
   readonly unevenRetention?: readonly UnevenRetention[];
   /** Whether every node understands batches and presence requests. Default false. */
   readonly takesBatches?: boolean;
-  /** Whether the upgrade from release 0.10.0 is not final yet. Default false. */
+  /** Whether a member runs release 0.10.0. Default false. */
   readonly mayHaveOlderNodes?: boolean | undefined;
   /** Present if the coordinating thread hosts shards. */
   readonly near?: NearReplicas | undefined;

@@ -124,6 +124,10 @@ export class RemoteReplicas implements Replicas {
     this.#deadlineMs = deadlineMs;
   }
 
+  get mayHaveOlderNodes(): boolean {
+    return this.#view.hasOlderMembers;
+  }
+
   get knownGaps(): readonly KnownGap[] | undefined {
     const [before = [], now] = [this.#gapsAtStart, this.#view.state.gaps];
     if (before === now || before.length === 0) return now;

@@ -98,12 +98,16 @@ const prefixed = (prefix: string, labels: Record<string, string>): object =>
 const compute = '/subscriptions/sub/resourceGroups/rg/providers/Microsoft.Compute';
 
 function azureResources({ path, query, headers }: ProviderRequest): unknown {
-  const machine = (name: string): object => ({
+  const inState = (state: string): object => ({
+    instanceView: { statuses: [{ code: 'ProvisioningState/succeeded' }, { code: `PowerState/${state}` }] },
+  });
+  const machine = (name: string, more?: object | false): object => ({
     id: `${compute}/virtualMachines/${name}`,
     name,
     location: 'westeurope',
     tags: { 'cost-center': '7' },
     properties: {
+      ...more,
       hardwareProfile: { vmSize: 'B1s' },
       osProfile: { computerName: 'host' },
       storageProfile: { osDisk: { osType: 'Linux' } },
@@ -128,7 +132,17 @@ function azureResources({ path, query, headers }: ProviderRequest): unknown {
     [`${compute}/virtualMachineScaleSets`]: {
       value: [{ id: `${compute}/virtualMachineScaleSets/set`, name: 'set' }],
     },
-    [`${compute}/virtualMachineScaleSets/set/virtualMachines`]: { value: [machine('set_0')] },
+    [`${compute}/virtualMachineScaleSets/set/virtualMachines`]: {
+      value: [machine('set_0', query.get('$expand') === 'instanceView' && inState('stopped'))],
+    },
+    '/subscriptions/sub/providers/Microsoft.Compute/virtualMachines': {
+      value: [
+        {
+          id: `${compute}/virtualMachines/WEB`,
+          properties: query.has('statusOnly') ? inState('running') : {},
+        },
+      ],
+    },
     '/nic/web': nic(true, '127.0.0.2'),
     '/nic/set_0': nic(true, '127.0.0.3'),
     '/nic/secondary': nic(false, '127.0.0.4'),
@@ -174,13 +188,17 @@ for (const [method, proof] of Object.entries(azureProofs)) {
           public_ip: '127.1.0.1',
           resource_group: 'rg',
           size: 'B1s',
+          state: 'running',
           tag_cost_center: '7',
         }),
       },
     );
     assert.deepEqual(
-      others.map((target) => target['__meta_azure_machine_scale_set']),
-      ['set'],
+      others.map((target) => [
+        target['__meta_azure_machine_scale_set'],
+        target['__meta_azure_machine_state'],
+      ]),
+      [['set', 'stopped']],
     );
     assert.match(cloud.tokenRequests[0] ?? '', proof);
     await survivesDenialAndExpiry(provider, cloud);

@@ -59,7 +59,7 @@ test('Hetzner and DigitalOcean', async (context) => {
     [
       ['127.0.1.4:80', false],
       ['127.0.1.1:80', true],
-      ['<nil>:80', true],
+      ['', true],
       ['127.0.1.3:9100', true],
     ],
   );
@@ -70,7 +70,9 @@ test('Hetzner and DigitalOcean', async (context) => {
       digitalocean_sd_configs: [settings],
       hetzner_sd_configs: hetzner.map((section) => ({ ...settings, ...section })),
     });
-    assert.deepEqual(own.map((one) => one.replace(newer, '')).sort(), real);
+    // Before 3.17, Prometheus wrote `<nil>` for a missing address.
+    const corrected = real.map((one) => one.replace(/^<nil>:80| \w+=<nil>/g, ''));
+    assert.deepEqual(own.map((one) => one.replace(newer, '')).sort(), corrected.sort());
   });
 });
 

@@ -53,7 +53,11 @@ test("all five find promtool's targets, at the same hosts", { skip: skipWithoutP
   const ownHosts = new Set(hosts);
   hosts.clear();
   const job = Object.entries(sections).map(([mechanism, list]) => [`${mechanism}_sd_configs`, list]);
-  assert.deepEqual(own.sort(), await promtoolLines(context, Object.fromEntries(job)));
+  // Before 3.17, Prometheus took Linode's gigabytes of transfer for megabytes.
+  const real = (await promtoolLines(context, Object.fromEntries(job))).map((one) =>
+    one.replace(/(?<=specs_transfer_bytes=)\d+/, (bytes) => String(Number(bytes) * 1024)),
+  );
+  assert.deepEqual(own.sort(), real);
   assert.equal(own.length, 17);
   assert.deepEqual(ownHosts, hosts);
 });

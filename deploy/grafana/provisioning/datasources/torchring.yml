@@ -8,7 +8,7 @@ datasources:
     isDefault: true
     jsonData:
       prometheusType: Prometheus
-      prometheusVersion: 3.14.0
+      prometheusVersion: 3.17.0
       # $__rate_interval is at least four times this. Keep it at the longest scrape_interval.
       timeInterval: 15s
       # While data is unreachable, panels show the rest with a warning. Remove this if Grafana evaluates alert rules.

@@ -234,7 +234,7 @@ export type PartialPart = Message<"torchring.v1.PartialPart"> & {
   reportedLabels: string[];
 
   /**
-   * `without` drops __type__ and __unit__. Unset until the upgrade from 0.10.0, which keeps them, is final.
+   * `without` drops __type__ and __unit__. Unset while a member runs 0.10.0, which keeps them.
    *
    * @generated from field: bool drops_type_labels = 15;
    */

@@ -390,6 +390,8 @@ export class Notifiers {
 }
 
 const failureReasons: readonly FailureReason[] = [
+  'authError',
+  'rateLimited',
   'clientError',
   'serverError',
   'contextCanceled',

@@ -6,7 +6,7 @@ import {
   retryAfterMs,
   statusText,
 } from '../../../lib/http/index.ts';
-import { NotifyError, retryAfterMsMax } from '../errors.ts';
+import { type FailureReason, NotifyError, retryAfterMsMax } from '../errors.ts';
 import { encodeJson } from './encoding.ts';
 import type { Notification } from './notification.ts';
 import type { PostClient, PostResponse } from './post_client.ts';
@@ -58,7 +58,7 @@ export class ServiceHttp {
     }
     const retry =
       status >= 500 || temporaryStatuses.includes(status) || request.isTemporary?.(response) === true;
-    const reason = status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
+    const reason = reasonOf(status);
     const redirect =
       status < 400 && 'location' in response.headers ? ' (a redirect that was not followed)' : '';
     const refusal = new NotifyError(reason, retry, `unexpected status code ${status}${redirect}${body}`, {
@@ -97,4 +97,10 @@ export class ServiceHttp {
       timer?.cancel();
     }
   }
+}
+
+function reasonOf(status: number): FailureReason {
+  if (status === 401 || status === 403) return 'authError';
+  if (status === 429) return 'rateLimited';
+  return status >= 500 ? 'serverError' : status >= 400 ? 'clientError' : 'other';
 }

@@ -95,7 +95,7 @@ for (const [integration, settings, retried] of cases) {
       const replies = [[status, 'no'] as const];
       services.respond = () => replies.pop();
       const final = {
-        reason: 'clientError',
+        reason: status === 401 || status === 403 ? 'authError' : 'clientError',
         message: `${integration}: unexpected status code ${status}: no`,
       };
       assert.deepEqual(await receiver.notify(integration), retried.includes(status) ? undefined : final);
@@ -291,6 +291,27 @@ for (const parseMode of ['HTML', 'MarkdownV2', '']) {
     assert.ok(huge.text.length <= 4096 && huge.parse_mode === undefined);
   });
 }
+
+test("links do not count towards Telegram's limit", async (context) => {
+  const { url, requests } = await startServices(context);
+  const message = '<a href="http://example.test/{{ .CommonLabels.path }}">graph</a>';
+  const receiver = testReceiver(
+    context,
+    `telegram_configs: [{api_url: ${url}, bot_token: t, chat_id: 1, message: '${message}'}]`,
+  );
+  await receiver.notify('telegram', { path: 'x'.repeat(5000) });
+  assert.match(JSON.parse(requests[0]?.body ?? '').text, /x{5000}">graph<\/a>$/);
+});
+
+test('the output of toJson in a payload stays the string that it was', async (context) => {
+  const { url, requests } = await startServices(context);
+  const receiver = testReceiver(
+    context,
+    `webhook_configs: [{url: ${url}, payload: {code: '{{ toJson .CommonLabels.code }}'}}]`,
+  );
+  await receiver.notify('webhook', { code: '007' });
+  assert.deepEqual(JSON.parse(requests[0]?.body ?? ''), { code: '007' });
+});
 
 test('truncation never splits a character', () => {
   assert.equal(truncateCharacters('🔥🔥🔥', 3), '🔥🔥🔥');

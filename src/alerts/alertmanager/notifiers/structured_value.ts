@@ -34,6 +34,8 @@ function parseOutput(text: string): unknown {
       text.length > yamlLengthMax
         ? JSON.parse(text)
         : parseYaml(text, { maxAliasCount: 0, logLevel: 'error' });
+    // A string in JSON's quotes, such as the output of toJson, stands for its content.
+    if (typeof value === 'string' && text.trim().startsWith('"')) return JSON.parse(text);
     const losesDigits = typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER);
     return typeof value === 'string' || value === null || losesDigits ? text : value;
   } catch {

@@ -6,8 +6,10 @@ interface Message {
   readonly parseMode: string;
 }
 
-/** In UTF-16 code units. Telegram does not count markup, so this errs on the short side. */
+/** In UTF-16 code units. Telegram does not count markup, so this errs on the short side for Markdown. */
 const lengthMax = 4096;
+/** Telegram also limits the text with its markup, to 32 KiB. A code unit takes up to three bytes. */
+const markupLengthMax = 10_000;
 /** No message has room for more. */
 const alertsMax = 2048;
 
@@ -34,14 +36,17 @@ export async function telegramMessage(
   // Telegram refuses plain text as Markdown.
   if (notification.hasSubstitute && format === 'text' && whole.length <= lengthMax)
     return { text: whole, parseMode: '' };
-  if (whole.length <= lengthMax) return { text: whole, parseMode };
+  const fits = (text: string): boolean =>
+    text.length <= lengthMax ||
+    (format === 'html' && text.length <= markupLengthMax && withoutMarkup(text).length <= lengthMax);
+  if (fits(whole)) return { text: whole, parseMode };
   notification.warnTruncated(lengthMax);
   const total = notification.payload.alerts.length;
   let fitting: string | undefined;
   for (let [min, max] = [1, Math.min(total - 1, alertsMax)]; min <= max;) {
     const count = (min + max) >> 1;
     const text = (await notification.expandFirst(count, template, format)).trimEnd() + rest(total - count);
-    if (text.length <= lengthMax) [fitting, min] = [text, count + 1];
+    if (fits(text)) [fitting, min] = [text, count + 1];
     else max = count - 1;
   }
   if (fitting !== undefined) return { text: fitting, parseMode };

@@ -22,11 +22,18 @@ interface Machine {
   readonly tags?: Tags;
   readonly scaleSet?: string;
   readonly properties?: {
+    instanceView?: { statuses?: { code?: string }[] };
     hardwareProfile?: { vmSize?: string };
     osProfile?: { computerName?: string };
     storageProfile?: { osDisk?: { osType?: string } };
     networkProfile?: { networkInterfaces?: { id: string }[] };
   };
+}
+
+interface ScaleSet {
+  readonly id: string;
+  readonly name: string;
+  readonly properties?: { orchestrationMode?: string };
 }
 
 interface IpConfiguration {
@@ -49,6 +56,8 @@ class AzureLister implements Lister {
   readonly #deps: DiscoveryDeps;
   readonly #getJson: GetJson;
   readonly #interfaces = new Map<string, { readonly value: NetworkInterface; refreshesLeft: number }>();
+  /** By the machine's ID in lower case. */
+  #powerStates = new Map<string, string | undefined>();
 
   constructor(config: AzureSdConfig, api: ApiClient, deps: DiscoveryDeps) {
     this.#config = config;
@@ -61,6 +70,7 @@ class AzureLister implements Lister {
       if (--cached.refreshesLeft === 0) this.#interfaces.delete(id);
     try {
       const machines = await this.#machines(signal);
+      await this.#listPowerStates(signal);
       const objects: ListedObject[] = [];
       while (machines.length > 0) {
         const batch = machines.splice(0, parallelRequests).map(async (machine) => ({
@@ -81,14 +91,32 @@ class AzureLister implements Lister {
     const group = resourceGroup && `/resourceGroups/${encodeURIComponent(resourceGroup)}`;
     const compute = `/subscriptions/${encodeURIComponent(subscriptionId)}${group}/providers/Microsoft.Compute`;
     const machines = await this.#all<Machine>(`${compute}/virtualMachines`, signal);
-    for (const { id, name } of await this.#all<{ id: string; name: string }>(
+    for (const { id, name, properties } of await this.#all<ScaleSet>(
       `${compute}/virtualMachineScaleSets`,
       signal,
     )) {
-      for (const machine of await this.#all<Machine>(`${id}/virtualMachines`, signal))
+      // A flexible scale set refuses this parameter. Its machines are also listed by themselves.
+      const expand = properties?.orchestrationMode === 'Flexible' ? '' : '&$expand=instanceView';
+      for (const machine of await this.#all<Machine>(`${id}/virtualMachines`, signal, expand))
         machines.push({ ...machine, scaleSet: name });
     }
     return machines;
+  }
+
+  /** Only the list of a whole subscription has them. If it fails, the previous states stay, and so do the targets. */
+  async #listPowerStates(signal: AbortSignal): Promise<void> {
+    const path = `/subscriptions/${encodeURIComponent(this.#config.subscriptionId)}/providers/Microsoft.Compute/virtualMachines`;
+    try {
+      const machines = await this.#all<Machine>(path, signal, '&statusOnly=true');
+      this.#powerStates = new Map(machines.map((one) => [one.id.toLowerCase(), powerStateOf(one)]));
+    } catch (error) {
+      signal.throwIfAborted();
+      this.#deps.metrics.providers.azureFailures.inc();
+      this.#deps.log.warn(
+        { err: error },
+        'Failed to list the power states of Azure machines; keeping the previous ones',
+      );
+    }
   }
 
   async #targets(machine: Machine, signal: AbortSignal): Promise<Meta[]> {
@@ -102,6 +130,7 @@ class AzureLister implements Lister {
           __address__: hostPort(ip.privateIPAddress, this.#config.port),
           subscription_id: this.#config.subscriptionId,
           tenant_id: this.#config.tenantId,
+          machine_state: powerStateOf(machine) ?? this.#powerStates.get(machine.id.toLowerCase()),
           machine_private_ip: ip.privateIPAddress,
           machine_public_ip: ip.publicIPAddress?.properties?.ipAddress,
         },
@@ -134,10 +163,10 @@ class AzureLister implements Lister {
     }
   }
 
-  #all<T>(path: string, signal: AbortSignal): Promise<T[]> {
+  #all<T>(path: string, signal: AbortSignal, parameters = ''): Promise<T[]> {
     return allPages(async (link) => {
       const { value, nextLink } = await this.#get<{ value?: T[]; nextLink?: string }>(
-        link || `${path}?api-version=${apiVersions.compute}`,
+        link || `${path}?api-version=${apiVersions.compute}${parameters}`,
         signal,
       );
       if (!Array.isArray(value)) throw new ApiError(0, `the response for ${path} is not a list`);
@@ -153,6 +182,11 @@ class AzureLister implements Lister {
     return this.#getJson<T>(url.href, signal);
   }
 }
+
+const powerStateOf = ({ properties }: Machine): string | undefined =>
+  properties?.instanceView?.statuses
+    ?.find(({ code }) => code?.startsWith('PowerState/'))
+    ?.code?.split('/')[1];
 
 const machineMeta = ({ id, name, location, scaleSet, tags, properties }: Machine): Meta => ({
   machine_id: id,

@@ -24,7 +24,10 @@ export function serviceTargets(service: Service): ObjectTargets {
         ? { service_external_name: spec.externalName }
         : { service_cluster_ip: spec.clusterIP }),
       service_type: spec.type,
-      service_loadbalancer_ip: spec.type === 'LoadBalancer' ? assignedIps || spec.loadBalancerIP : undefined,
+      ...(spec.type === 'LoadBalancer' && {
+        service_loadbalancer_ip: spec.loadBalancerIP,
+        service_loadbalancer_ips: assignedIps && `,${assignedIps},`,
+      }),
     },
     targets: (spec.ports ?? []).map(({ name, port, protocol }) => ({
       __address__: `${metadata.name}.${metadata.namespace}.svc:${port}`,

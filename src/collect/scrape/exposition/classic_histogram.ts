@@ -61,9 +61,9 @@ export class ClassicHistogram {
     }
   }
 
-  /** Undefined when the numbers contradict each other. Its counts and bounds are valid until the next call. */
+  /** Undefined when the numbers contradict each other, or there is only a sum. Its counts and bounds are valid until the next call. */
   native(): FloatHistogram | undefined {
-    if (this.#isBad) return undefined;
+    if (this.#isBad || (!this.#hasCount && this.#counts.length === 0)) return undefined;
     const bounds = this.#bounds;
     const counts = this.#counts;
     const total = this.#hasCount ? this.#count : (counts.at(-1) ?? 0);

@@ -24,7 +24,7 @@ export function acceptHeader(protocols: readonly ListedProtocol[], escaping: Nam
   let weight = Object.keys(mediaTypes).length + 1;
   const offers: string[] = [];
   for (const protocol of protocols) {
-    if (protocol === 'OpenMetricsText2.0.0') continue;
+    if (protocol === 'OpenMetricsText2.0.0' || protocol === 'OpenMetricsText2.0.0-rc') continue;
     const suffix = escapable.has(protocol) ? `;escaping=${escaping}` : '';
     offers.push(`${mediaTypes[protocol]}${suffix};q=0.${weight--}`);
   }

@@ -96,13 +96,15 @@ export class ProtoHistogram implements HistogramSource {
       this.#spans.positive.length > 0 ||
       this.#spans.negative.length > 0 ||
       this.zeroThreshold > 0 ||
-      this.zeroCount > 0
+      this.zeroCount > 0 ||
+      this.zeroCountFloat > 0
     );
   }
 
   /** The native buckets, without empty ones. Throws HistogramError when they contradict each other. */
   build(): FloatHistogram {
-    const isFloat = this.countFloat > 0 || this.zeroCountFloat > 0;
+    const { positive, negative } = this.#counts;
+    const isFloat = this.countFloat > 0 || this.zeroCountFloat > 0 || positive.length + negative.length > 0;
     const lists = isFloat ? this.#counts : this.#deltas;
     const histogram = soundHistogram({
       schema: this.schema,

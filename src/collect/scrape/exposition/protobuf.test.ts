@@ -109,6 +109,16 @@ test('native histograms of integers and floats, and classic buckets beside them 
   ]);
 });
 
+test('a float histogram is recognised by its zero bucket alone, and by buckets that are all zero', () => {
+  const onlyZero = [double(4, 2), double(8, 2)];
+  const allZero = [int(5, zigzag(0)), message(12, int(1, zigzag(1)), int(2, 2)), packedDoubles(14, [0, 0])];
+  const body = exposition(
+    family('z', types.histogram, [[message(7, ...onlyZero)]]),
+    family('e', types.histogram, [[message(7, ...allZero)]]),
+  );
+  assert.deepEqual(samples(body), ['["z"] {count:2, sum:0, [-0,0]:2}', '["e"] {count:0, sum:0}']);
+});
+
 test('of a native histogram only exemplars with a time count, its own before those of its buckets', () => {
   const timed = (field: number, ms: number): Uint8Array => message(field, double(2, ms), timestamp(3, ms));
   const untimed = (field: number): Uint8Array => message(field, double(2, 1));

@@ -49,7 +49,8 @@ export function decodeAttributes(bytes: Uint8Array): Attributes {
 export function decodeExemplar(bytes: Uint8Array): Omit<BatchExemplar, 'ref'> | undefined {
   const { traceId, spanId, filteredAttributes, value, timeUnixNano } = decode(otlp.ExemplarSchema, bytes);
   const ids = [...idLabel('trace_id', traceId), ...idLabel('span_id', spanId)];
-  const all = ids.concat(attributesOf(filteredAttributes).flat());
+  const others = attributesOf(filteredAttributes).filter(([name]) => name !== ids[0] && name !== ids[2]);
+  const all = ids.concat(others.flat());
   const labels = exemplarLabels(isExemplarTooLong(all) ? ids : all);
   return (
     labels && { labels, value: Number(value.value ?? 0), timestampMs: Number(timeUnixNano / 1_000_000n) }

@@ -63,8 +63,9 @@ export class ResourceLabels {
   /** The labels of `target_info`, to which no attribute is promoted. Undefined if it would describe or identify nothing. */
   ofTarget(keepsIdentifying: boolean): Map<string, string> | undefined {
     const others = this.#attributes.filter(([key]) => !identifying.includes(key));
-    const labels = this.#withTarget(this.#joined(keepsIdentifying ? this.#attributes : others));
-    return others.length > 0 && (labels.get('job') || labels.get('instance')) ? labels : undefined;
+    const kept = keepsIdentifying ? this.#attributes : others;
+    const labels = this.#withTarget(this.#joined(kept));
+    return kept.length > 0 && (labels.get('job') || labels.get('instance')) ? labels : undefined;
   }
 
   /** Attributes whose names become the same are joined in the order of their keys. */

@@ -14,8 +14,8 @@ import type { Buckets, Point } from './point.ts';
 
 const schemaMin = -4;
 const schemaMax = 8;
-/** The zero bucket's width, since OTLP's own threshold is not read. */
-const zeroThreshold = 1e-128;
+/** For a point without a threshold. Stored series have this one, and a smaller one would look like a counter reset. */
+const zeroThresholdDefault = 1e-128;
 /** A gap up to here is bridged by empty buckets, which cost less than a span. */
 const gapMax = 2;
 const indexMax = 2 ** 31 - 1;
@@ -42,7 +42,7 @@ export function fromExponential(point: Point, isDelta: boolean): FloatHistogram 
   const negative = sideOf(point.negative, scaleDown, 1);
   return checked({
     schema: Math.min(point.scale, schemaMax),
-    zeroThreshold,
+    zeroThreshold: point.zeroThreshold === 0 ? zeroThresholdDefault : point.zeroThreshold,
     zeroCount: point.zeroCount,
     count: point.count,
     sum: point.sum,

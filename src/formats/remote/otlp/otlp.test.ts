@@ -208,6 +208,7 @@ test('exponential histograms become native ones, of a finer scale than there is 
     row ?? '',
     /^e \{count:9, sum:4.5, \[-2,-1\):4, \[-1e-128,1e-128\]:1, \(0.5,1\]:1, \(8,16\]:3\}/,
   );
+  assert.match(rows(of(point(0, { zeroThreshold: 0.25 })))[0] ?? '', / \[-0.25,0.25\]:1, /);
   const { batch } = translate(of(point(9)));
   assert.equal(batch.histograms?.at(0)?.schema, 8);
   assert.deepEqual([...(batch.histograms?.at(0)?.positiveBuckets ?? [])], [1, 0, 3]);
@@ -215,6 +216,42 @@ test('exponential histograms become native ones, of a finer scale than there is 
   assert.equal(stale.batch.histograms?.at(0)?.isStale, true);
   assert.match(translate(of(point(-5))).dropped?.reason ?? '', /Scale must be >= -4, was -5/);
   assert.match(translate(of(point(0, { count: '1' }))).dropped?.reason ?? '', /observations|count/);
+});
+
+test('an explicit bound of +Inf makes no second bucket, and exemplars are kept in any order and beside equal attributes', () => {
+  const exemplars = ['2000000', '1000000'].map((time) => ({
+    timeUnixNano: time,
+    asDouble: 1,
+    spanId: '0102030405060708',
+    filteredAttributes: attributesOf({ span_id: 'other', trace_id: 'own' }),
+  }));
+  const point = {
+    timeUnixNano,
+    count: '3',
+    explicitBounds: [1, 'Infinity'],
+    bucketCounts: ['1', '2', '0'],
+    exemplars,
+  };
+  const { batch } = translate(
+    request([{ name: 'h', histogram: { dataPoints: [point], aggregationTemporality: 2 } }]),
+  );
+  assert.deepEqual(
+    rowsOf(batch).map((row) => row.replace(/ \d+$/, '')),
+    ['h_bucket{le="+Inf"} 3', 'h_bucket{le="1"} 1', 'h_count 3'],
+  );
+  assert.deepEqual(
+    batch.exemplars?.map(({ labels, timestampMs }) => `${timestampMs} ${labels}`),
+    [1, 2].map((time) => `${time} {span_id="0102030405060708", trace_id="own"}`),
+  );
+});
+
+test('a resource with only identifying attributes has a target_info if these are kept', () => {
+  const infos = (keepIdentifyingAttributes: boolean): string[] =>
+    rows(request([gauge('g')], { 'service.name': 'shop' }), { keepIdentifyingAttributes }).filter((row) =>
+      row.startsWith('target_info'),
+    );
+  assert.deepEqual(infos(false), []);
+  assert.deepEqual(infos(true), ['target_info{job="shop", service_name="shop"} 1 1700000000123']);
 });
 
 test('summaries become quantiles; a point without a value ends its series', () => {

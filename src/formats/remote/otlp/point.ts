@@ -49,6 +49,7 @@ export class Point {
   hasSum = false;
   scale = 0;
   zeroCount = 0;
+  zeroThreshold = 0;
   /** Explicit bounds, or the quantiles of a summary. */
   readonly bounds: CountList = new CountList();
   /** The counts of explicit buckets, or the values of quantiles. */
@@ -74,6 +75,7 @@ export class Point {
 
   #clear(): void {
     this.timestampMs = this.startMs = this.value = this.count = this.sum = this.scale = this.zeroCount = 0;
+    this.zeroThreshold = 0;
     this.isStale = this.hasSum = false;
     this.bounds.length = this.values.length = 0;
     this.positive.offset = this.positive.counts.length = 0;
@@ -118,6 +120,9 @@ export class Point {
         break;
       case 'zeroCount':
         this.zeroCount = fixedCount(reader, end);
+        break;
+      case 'zeroThreshold':
+        this.zeroThreshold = reader.float(end);
         break;
       case 'positive':
       case 'negative':

@@ -162,7 +162,9 @@ export class Translation {
 
   #addClassic(name: string): void {
     const { sum, hasSum, count, bounds, values, exemplars } = this.#point;
-    const explicit = Math.min(bounds.length, values.length);
+    let explicit = Math.min(bounds.length, values.length);
+    // That bucket is added below, from the count.
+    if (explicit > 0 && bounds.at(explicit - 1) === Number.POSITIVE_INFINITY) explicit--;
     bounds.length = explicit;
     bounds.push(Number.POSITIVE_INFINITY);
     if (!this.#known.findPoint(bounds)) this.#defineWithBounds(name, `${name}_bucket`, 'le');
@@ -233,10 +235,13 @@ export class Translation {
   /** `buckets` are those of a classic histogram, ascending. An exemplar that cannot be stored is dropped. */
   #addExemplars(buckets?: readonly { readonly bound: number; readonly slot: number }[]): void {
     const reader = this.#reader;
-    for (const at of this.#point.exemplars) {
+    if (this.#point.exemplars.length === 0) return;
+    const exemplars = this.#point.exemplars.flatMap((at) => {
       const end = enter(reader, at);
-      const exemplar = decodeExemplar(reader.bytes.subarray(reader.at, end));
-      if (exemplar === undefined) continue;
+      return decodeExemplar(reader.bytes.subarray(reader.at, end)) ?? [];
+    });
+    // The storage refuses an exemplar that is older than the last of its series.
+    for (const exemplar of exemplars.sort((a, b) => a.timestampMs - b.timestampMs)) {
       const slot = buckets ? buckets.find(({ bound }) => exemplar.value <= bound)?.slot : Slot.Only;
       if (slot === undefined || this.#known.series(slot) < 0) continue;
       this.#assembly.addExemplar(exemplar);

@@ -13,7 +13,7 @@ import type { Service } from '../services.ts';
 
 /** Added to Prometheus after the release that the tests compare with. */
 const newerLabels =
-  /^__meta_(kubernetes_node_condition_|docker_container_image|ec2_default_ipv6|openstack_instance_image)/;
+  /^__meta_(kubernetes_node_condition_|kubernetes_service_loadbalancer_ips|docker_container_image|ec2_default_ipv6|openstack_instance_image)/;
 
 async function discovered({ url }: Server): Promise<string[]> {
   const { droppedTargets } = (await api(url, 'targets')).data as {

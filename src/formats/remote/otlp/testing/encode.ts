@@ -69,6 +69,7 @@ const exponentialPoint: Shape = () => ({
   sum: [5, 'double'],
   scale: [6, 'sint'],
   zeroCount: [7, 'fixed'],
+  zeroThreshold: [14, 'double'],
   positive: [8, buckets],
   negative: [9, buckets],
   flags: [10, 'uint'],
