@@ -16,6 +16,7 @@ import {
 import { ConfigError } from '../../lib/config/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
+import { unsupportedDiscovery } from './config.ts';
 import type { ConfigSource } from './config_source.ts';
 import type { LoadedConfig } from './load_config.ts';
 
@@ -47,6 +48,7 @@ export class ConfigReloader {
   /** Why the last reload failed. */
   #failure: string | undefined;
   #pagesTwice = false;
+  #unsupported: readonly Problem[] = [];
   #warnings: readonly string[] = [];
   /** Settled once the first configuration is in force, or never will be. */
   readonly #started = Promise.withResolvers<void>();
@@ -70,7 +72,11 @@ export class ConfigReloader {
   problems(): Problem[] {
     const message = `The last reload failed, so the node runs its previous configuration: ${this.#failure}`;
     const failed: Problem = { code: 'reload_failed', severity: 'warning', message };
-    return [...(this.#failure === undefined ? [] : [failed]), ...(this.#pagesTwice ? [twoPaths] : [])];
+    return [
+      ...(this.#failure === undefined ? [] : [failed]),
+      ...(this.#pagesTwice ? [twoPaths] : []),
+      ...this.#unsupported,
+    ];
   }
 
   /** Applies the first configuration. */
@@ -141,6 +147,13 @@ export class ConfigReloader {
     if (this.#pagesTwice)
       log.warn({ code: twoPaths.code }, `${twoPaths.message}. ${problemKinds[twoPaths.code].remedy}`);
     this.#warnings = config.notYetEffective;
+    // The rest still runs: under an operator, one team's job must not block the reloads of all others.
+    this.#unsupported = unsupportedDiscovery(config.prometheus).map(({ message }) => ({
+      code: 'discovery_unsupported',
+      severity: 'error',
+      message,
+    }));
+    for (const { code, message } of this.#unsupported) log.error({ code }, message);
     this.#lastConfigMs = clock.nowMs();
   }
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCli } from '../../../src/cli/cli.ts';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
+import { query } from '../../harness/api.ts';
 import type { TestNode } from '../../harness/node.ts';
 import { memberFlags, TestNodes } from '../../harness/nodes.ts';
 
@@ -13,7 +14,7 @@ async function status({ url }: TestNode): Promise<string> {
   return `${parts.join('')}exit ${code}`;
 }
 
-test('the status follows a failed reload, a drain, a stop and a forgotten node', async (context) => {
+test('the status follows a failed reload, unsupported discovery, a drain, a stop and a forgotten node', async (context) => {
   const nodes = new TestNodes(context);
   const addresses = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const common = [`--cluster.secret-file=${nodes.file('secret', 'secret')}`, '--web.enable-lifecycle'];
@@ -32,8 +33,17 @@ test('the status follows a failed reload, a drain, a stop and a forgotten node',
     /^torchring: 1 warning\n {2}warning \(b\): .*line 1.*\[reload_failed\]\n {4}Fix the file.*exit 0$/s,
   );
   await exports(b, 'torchring_status', 1);
+  const jobs = `[{job_name: own, static_configs: [{targets: ['${a.address}']}]}, {job_name: old, marathon_sd_configs: [{servers: [x]}]}]`;
+  nodes.file('prometheus.yml', `{global: {scrape_interval: 1s}, scrape_configs: ${jobs}}`);
+  for (const node of [a, b]) assert.equal((await node.post('/-/reload')).status, 200);
+  await shows(/error.*marathon is not supported.*job "old".*\[discovery_unsupported\]/);
+  await exports(b, 'torchring_node_problem{code="discovery_unsupported",severity="error"}', 1);
+  await a.waitFor(
+    'the other job runs',
+    async () => (await query(a.url, 'up{job="own"}')).data.result.length === 1,
+  );
   nodes.file('prometheus.yml', 'global: {scrape_interval: 1s, evaluation_interval: 1s}\n');
-  assert.equal((await b.post('/-/reload')).status, 200);
+  for (const node of [a, b]) assert.equal((await node.post('/-/reload')).status, 200);
 
   assert.equal((await a.post('/api/v1/cluster/drain?id=b')).status, 204);
   await shows(/^torchring: 1 warning\n {2}warning: b is drained but still running/);
