@@ -231,8 +231,10 @@ test('local and check get their arguments', async () => {
 test('the newer flags of Prometheus work, or are listed as having no effect', async () => {
   const names = [
     'auto-gomemlimit.refresh-interval',
+    'query.convert-classic-histograms-from',
     'storage.tsdb.block-reload-interval',
     'storage.tsdb.delay-compact-file.path',
+    'web.metadata.default-time-range',
     'web.search.max-limit',
   ];
   const parsed = await flags(['--config.auto-reload', ...names.map((name) => `--${name}=1`)]);

@@ -81,7 +81,7 @@ function splitHostPort(text: string): { host: string; port: string } | undefined
 function stripDomain(text: string): string {
   const split = splitHostPort(text);
   const host = split?.host ?? text;
-  if (isIP(host) !== 0 && !host.includes('%')) return text;
+  if (isIP(host) !== 0) return text;
   const first = host.split('.')[0] ?? '';
   if (split === undefined || split.port === '') return first;
   return `${first.includes(':') ? `[${first}]` : first}:${split.port}`;

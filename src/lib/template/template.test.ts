@@ -199,7 +199,7 @@ const cases: readonly (readonly [title: string, text: string, output: string])[]
   ['stripPort', '{{ stripPort "a.b:80" }} {{ stripPort "[::1]:80" }} {{ stripPort "a" }}', 'a.b ::1 a'],
   [
     'stripDomain',
-    '{{ stripDomain "host.example.com:80" }} {{ stripDomain "192.0.2.1:80" }} {{ stripDomain "h.x" }}',
+    '{{ stripDomain "host.example.com:80" }} {{ stripDomain "192.0.2.1:80" }} {{ stripDomain "h.x" }}{{ if ne (stripDomain "fe80::1%eth0.7") "fe80::1%eth0.7" }} cut{{ end }}',
     'host:80 192.0.2.1:80 h',
   ],
   ['args', '{{ with args 1 "b" }}{{ .arg0 }}{{ .arg1 }}{{ .arg2 }}{{ end }}', '1b<no value>'],

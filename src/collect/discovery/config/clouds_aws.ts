@@ -40,7 +40,7 @@ export interface LightsailSdConfig extends AwsAccess {
   readonly mechanism: 'lightsail';
 }
 
-const awsRoles = ['ec2', 'ecs', 'elasticache', 'lightsail', 'msk', 'rds'] as const;
+const awsRoles = ['ec2', 'ecs', 'elasticache', 'lightsail', 'mq', 'msk', 'rds'] as const;
 
 interface AwsSection extends AwsAccess {
   readonly role: (typeof awsRoles)[number] | undefined;
@@ -50,7 +50,7 @@ interface AwsSection extends AwsAccess {
 
 /** One of the services that are also roles of `aws`; each has a section of its own. */
 export interface AwsServiceSdConfig extends AwsAccess {
-  readonly mechanism: 'ecs' | 'elasticache' | 'msk' | 'rds';
+  readonly mechanism: 'ecs' | 'elasticache' | 'mq' | 'msk' | 'rds';
   readonly clusters: readonly string[];
   /** Used by rds alone. */
   readonly filters: readonly AwsFilter[];

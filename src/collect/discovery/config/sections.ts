@@ -149,6 +149,7 @@ const sections: Sections = {
   lightsail: lightsailSd,
   linode: linodeSd,
   marathon: marathonSd,
+  mq: awsServiceSd('mq'),
   msk: awsServiceSd('msk'),
   nerve: nerveSd,
   nomad: nomadSd,
@@ -166,7 +167,7 @@ const sections: Sections = {
   vultr: vultrSd,
 };
 
-const newerMechanisms = new Set<string>(['aws', 'ecs', 'elasticache', 'msk', 'oci', 'outscale', 'rds']);
+const newerMechanisms = new Set<string>(['aws', 'ecs', 'elasticache', 'mq', 'msk', 'oci', 'outscale', 'rds']);
 
 const byKey = new Map<string, Decoder<DiscoveryConfig>>(
   Object.entries(sections).map(([name, section]) => [`${name}_sd_configs`, section]),

@@ -9,6 +9,11 @@ function parse(text: string): { lines: string[] } {
   return { lines: sink.lines };
 }
 
+test('the labels of an exemplar are unescaped', () => {
+  const { lines } = parse('a_total 1 # {path="c:\\\\d\\""} 2\n# EOF\n');
+  assert.equal(lines[1], `exemplar ${JSON.stringify(['path', 'c:\\d"'])} 2`);
+});
+
 test('timestamps are seconds, exemplars follow their sample, the end is marked', () => {
   const { lines } = parse(
     '# HELP a Help.\n# TYPE a counter\n# UNIT a_seconds seconds\na_total 1 1.5\n' +

@@ -70,7 +70,8 @@ export function classicBuckets(histogram: FloatHistogram): { bound: number; cumu
   let cumulativeCount = 0;
   return Array.from(histogram.customValues, (bound, index) => {
     cumulativeCount += counts.get(index) ?? 0;
-    return { bound, cumulativeCount };
+    // Rounding errors must not put a bucket above the count, which scrapers refuse.
+    return { bound, cumulativeCount: cumulativeCount > histogram.count ? histogram.count : cumulativeCount };
   });
 }
 

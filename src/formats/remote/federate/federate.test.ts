@@ -73,6 +73,18 @@ test('series that have ended are left out, native histograms too where the form 
   );
 });
 
+test('no served bucket exceeds the count because of rounding', () => {
+  const histogram = new FloatHistogram({
+    schema: -53,
+    count: 0.3,
+    customValues: Float64Array.of(1, 2),
+    positiveSpans: [{ offset: 0, length: 2 }],
+    positiveBuckets: Float64Array.of(0.1, 0.2),
+  });
+  const all = [{ ...series({ __name__: 'h' }, 0), histograms: HistogramColumn.of([histogram]) }];
+  assert.match(bodyOf(all, 'text', 'underscores'), /le="2"\} 0\.3 /);
+});
+
 test('custom buckets are served as a classic histogram', () => {
   const histogram = new FloatHistogram({
     schema: -53,

@@ -256,7 +256,8 @@ test("promtool: Prometheus' functions and their results", { skip }, async (conte
     '01.2.3.4',
     'a.b:',
     '[a.b]:1',
-    '[fe80::1%e.0]:1',
+    // Prometheus cut an address at a dot in its zone until 3.16.
+    '[fe80::1%e]:1',
     '',
   ];
   const cases = [

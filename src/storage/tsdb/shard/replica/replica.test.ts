@@ -229,6 +229,22 @@ test('a note with the empty text removes the note from the owner and the replica
       assert.deepEqual([...store.metadata().keys()], ['metric']);
   }));
 
+test('an exemplar from the future is refused, and does not block later ones', () =>
+  withPair(async (pair) => {
+    const series = Labels.fromRecord({ __name__: 'a_total' });
+    for (const timestampMs of [pair.nowMs + 24 * hourMs, pair.nowMs]) {
+      const batch = new WriteBatchBuilder();
+      batch.add(series, pair.nowMs, 1);
+      batch.addExemplar(series, { labels: Labels.fromRecord({ trace_id: 'x' }), value: 1, timestampMs });
+      await pair.append(batch.finish(), 1);
+    }
+    const [found] = pair.owner.exemplars([[]], 0, pair.nowMs + 48 * hourMs);
+    assert.deepEqual(
+      found?.exemplars.map(({ timestampMs }) => timestampMs),
+      [pair.nowMs],
+    );
+  }));
+
 test('a series that a replica first saw in a refused exemplar keeps its samples after a restart', () =>
   withPair(async (pair) => {
     const series = Labels.fromRecord({ __name__: 'a_total' });

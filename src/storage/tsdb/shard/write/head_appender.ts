@@ -497,14 +497,15 @@ export class HeadAppender {
     place: AdmitPlace,
     batch: WriteBatch,
     refs: Int32Array,
-    { merge, checksNewSeries }: AdmitRules,
+    { merge, checksNewSeries, ceilingMs }: AdmitRules,
     outcome: AppendOutcome,
   ): void {
     for (const exemplar of batch.exemplars ?? []) {
       if (!checksNewSeries) this.#resolve(place.shard, batch, refs, exemplar.ref);
       const ref = this.#find(place.shard, batch, refs, exemplar.ref);
       const id = ref < 0 ? 0 : merge ? this.#idOf(place, ref, batch, exemplar.ref) : this.#head.idOf(ref);
-      if (id === 0) {
+      // An exemplar from the future would make all later ones of its series out of order.
+      if (id === 0 || exemplar.timestampMs > ceilingMs) {
         outcome.exemplarsRefused++;
         continue;
       }
