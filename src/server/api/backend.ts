@@ -185,8 +185,7 @@ export interface MoveProgressView {
   /** An estimate; null if the node only receives what it missed while it was down. */
   readonly bytesTotal: number | null;
   /**
-   * The rate of all transfers between the two nodes; null if nothing is being sent. Absent before release
-   * 0.5.0.
+   * The rate of all transfers between the two nodes; null if nothing is being sent.
    */
   readonly bytesPerSecond?: number | null;
   /** Estimated time until all transfers between the two nodes end; null if nothing is being sent. */
@@ -242,7 +241,7 @@ export interface ClusterLayout {
   readonly movements: readonly MovementView[];
   /** Jobs whose series are spread over shards by labels, or have been. */
   readonly placement: readonly JobPlacementView[];
-  /** What the nodes report about themselves, errors first. Absent from the responses of release 0.1.0. */
+  /** What the nodes report about themselves, errors first. */
   readonly problems?: readonly (Problem & { readonly node: string })[];
 }
 

@@ -92,7 +92,7 @@ export interface SplitStatus {
   readonly blockBytes: number;
   /** A store cannot be divided while one of its shards fails to open. */
   readonly unopenedShards?: number;
-  /** Blocks of an earlier release are still being moved into files. */
+  /** Blocks are still being moved from the engine into files. */
   readonly isMigrating: boolean;
 }
 
@@ -109,7 +109,7 @@ export type StoreAction =
   | { readonly type: 'prepareDeletion'; readonly deletion: Deletion; readonly nowMs: number }
   /** Responds when the deletions up to that number are on the disk. */
   | { readonly type: 'awaitDeletion'; readonly number: number }
-  /** A deletion without a number, which a cluster of version 0.3 left behind. */
+  /** A stored deletion that has no number. */
   | ({ readonly type: 'delete' } & Deletion)
   | { readonly type: 'cleanTombstones' }
   /** `path` is a new directory. Each store is copied to a folder in it. */

@@ -37,7 +37,7 @@ export type LabelMatcher = Message<"torchring.v1.LabelMatcher"> & {
   value: string;
 
   /**
-   * If not empty, the matcher accepts exactly these values. Since 0.4.0.
+   * If not empty, the matcher accepts exactly these values.
    *
    * @generated from field: repeated string one_of = 4;
    */
@@ -284,14 +284,14 @@ export type LookupPart = Message<"torchring.v1.LookupPart"> & {
   limit: number;
 
   /**
-   * Only label sets that sort after this one (name, value, name, ...) are wanted. Since 0.4.0.
+   * Only label sets that sort after this one (name, value, name, ...) are wanted.
    *
    * @generated from field: repeated string after = 6;
    */
   after: string[];
 
   /**
-   * Also lists series with a downsampled point next to the range. Since 0.4.0.
+   * Also lists series with a downsampled point next to the range.
    *
    * @generated from field: bool takes_neighbours = 7;
    */
@@ -478,7 +478,7 @@ export type ExecutePayload = Message<"torchring.v1.ExecutePayload"> & {
   scope: Matchers[];
 
   /**
-   * The request fails if it reads a series that these rules place in another shard. Since 0.4.
+   * The request fails if it reads a series that these rules place in another shard.
    *
    * @generated from field: repeated torchring.v1.AssumedRule assumed_rules = 15;
    */
