@@ -42,3 +42,18 @@ test('cluster status names settings without effect until a reload corrects them'
   const { body } = await until('a Slack message', async () => services.requests[0]);
   assert.equal(JSON.parse(body).attachments[0].text, 'reloaded');
 });
+
+test('a page goes out in the local zone although its template fails, and the status names the template', async (context) => {
+  const services = await startServices(context);
+  const side = await startSide(context, 'ours', () => ({
+    'alertmanager.yml': `route: {receiver: ops, group_wait: 0s, routes: [{active_time_intervals: [always]}]}
+time_intervals: [{name: always, time_intervals: [{location: Local}]}]
+receivers: [{name: ops, slack_configs: [{api_url: '${services.url}', text: '{{ .Nope }}'}]}]`,
+  }));
+  await side.api('alerts', [{ labels: { alertname: 'A' } }]);
+  const { body } = await until('a Slack message', async () => services.requests[0]);
+  assert.match(JSON.parse(body).attachments[0].text, /^\[FIRING\] alertname=A .*field Nope/s);
+  const status = await (await fetch(new URL('/api/v1/cluster', side.metricsUrl))).text();
+  assert.match(status, /template_failing/);
+  assert.doesNotMatch(status, /restart_loop|routing_failing/);
+});
