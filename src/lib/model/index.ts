@@ -5,6 +5,7 @@ export { type ColumnMemory, ColumnPool } from './batch/column_pool.ts';
 export {
   deltaStartTime,
   isStartZero,
+  isStartZeroAt,
   notePrefix,
   type WriteBatch,
   WriteBatchBuilder,

@@ -23,6 +23,16 @@ export const deltaStartTime: number = Number.MIN_SAFE_INTEGER;
 export const isStartZero = (timeMs: number, startMs: number | undefined): boolean =>
   startMs === timeMs + 1 && startMs !== 0;
 
+/** Like `isStartZero`, but tells the mark from an imported sample whose start time happens to be the same. */
+export function isStartZeroAt(
+  { timestamps, startTimes, values, histograms }: WriteBatch,
+  i: number,
+): boolean {
+  return (
+    isStartZero(timestamps[i] as number, startTimes?.[i]) && (histograms?.at(i)?.count ?? values[i]) === 0
+  );
+}
+
 /** Marks the samples at `zerosAt` for `isStartZero`, in the batch's own `startTimes` if it has them. */
 export function withStartZeros(batch: WriteBatch, zerosAt: readonly number[]): WriteBatch {
   if (zerosAt.length === 0) return batch;

@@ -13,6 +13,7 @@ import {
   type Expr,
   isSetOperator,
   remembered,
+  resolveDuration,
   typeOf,
   unwrapParens,
   walk,
@@ -39,11 +40,11 @@ export function aggregateRefusal(expr: AggregateExpr, maySet: MaySet): string | 
 export function perSeriesRefusal(expr: Expr, maySet: MaySet): string | undefined {
   switch (expr.kind) {
     case 'vector':
-      return queryTimesRefusal([expr.offset]);
+      return durationRefusal([], expr.offset);
     case 'matrix':
-      return queryTimesRefusal([expr.range, expr.selector.offset]);
+      return durationRefusal([expr.range], expr.selector.offset);
     case 'subquery':
-      return queryTimesRefusal([expr.range, expr.step, expr.offset]) ?? perSeriesRefusal(expr.expr, maySet);
+      return durationRefusal([expr.range, expr.step], expr.offset) ?? perSeriesRefusal(expr.expr, maySet);
     case 'unary':
     case 'paren':
       return perSeriesRefusal(expr.expr, maySet);
@@ -148,7 +149,7 @@ function isSameEverywhere(expr: Expr): boolean {
   let isSame = true;
   walk(expr, (node) => {
     if (node.kind === 'vector' || node.kind === 'remote') isSame = false;
-    if (node.kind === 'subquery' && queryTimesRefusal([node.range, node.step, node.offset]) !== undefined) {
+    if (node.kind === 'subquery' && durationRefusal([node.range, node.step], node.offset) !== undefined) {
       isSame = false;
     }
     // A fragment of an instant query runs as a range of one step, where step() has another value.
@@ -165,9 +166,24 @@ function isNeverAllowed({ op, param }: AggregateExpr): boolean {
   return node.kind === 'number' && (Number.isNaN(node.value) || node.value >= 2 ** 63);
 }
 
-/** A fragment of an instant query runs as a range of one step, where step() would have another value. */
-function queryTimesRefusal(durations: readonly (DurationNode | undefined)[]): string | undefined {
-  return durations.some(usesQueryTimes) ? 'a duration depends on the step or range of the query' : undefined;
+/**
+ * A fragment of an instant query runs as a range of one step, where step() would have another value. The error of an invalid
+ * duration would name its position in the fragment.
+ */
+function durationRefusal(
+  lengths: readonly (DurationNode | undefined)[],
+  offset: DurationNode | undefined,
+): string | undefined {
+  if ([...lengths, offset].some(usesQueryTimes))
+    return 'a duration depends on the step or range of the query';
+  const noTimes = { stepMs: 0, rangeMs: 0 };
+  try {
+    for (const length of lengths) if (length !== undefined) resolveDuration(length, noTimes, 'positive');
+    if (offset !== undefined) resolveDuration(offset, noTimes, 'any');
+    return undefined;
+  } catch {
+    return 'a duration is invalid';
+  }
 }
 
 function usesQueryTimes(node: DurationNode | undefined): boolean {

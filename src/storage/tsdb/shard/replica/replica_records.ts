@@ -5,7 +5,7 @@
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import {
   isStaleAt,
-  isStartZero,
+  isStartZeroAt,
   type Labels,
   PackedHistograms,
   type WriteBatch,
@@ -42,7 +42,7 @@ export function repeatedRecord(
   for (let i = 0; i < refs.length; i++) {
     if (verdicts?.[i] !== SampleVerdict.duplicate) continue;
     // Such a zero counts as a duplicate even if it was never stored.
-    if (isStartZero(timestamps[i] as number, batch.startTimes?.[i])) continue;
+    if (isStartZeroAt(batch, i)) continue;
     // Handoff batches are grouped by series, so look up each series only once.
     if (refs[i] !== series) {
       series = refs[i] as number;

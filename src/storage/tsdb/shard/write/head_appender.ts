@@ -9,7 +9,7 @@ import {
   type BatchMetadata,
   deltaStartTime,
   isStaleAt,
-  isStartZero,
+  isStartZeroAt,
   type Labels,
   PackedHistograms,
   type WriteBatch,
@@ -167,7 +167,7 @@ export class HeadAppender {
       }
       if (i === count) break;
       let verdict =
-        rules.checksNewSeries && isStartZero(batch.timestamps[i] as number, batch.startTimes?.[i])
+        rules.checksNewSeries && isStartZeroAt(batch, i)
           ? this.#admitStartZero(place, batch, refs, i, rules, bounds)
           : this.#admitSample(place, batch, refs, i, rules, bounds);
       if (rules.isRepeated && mayBeStored(verdict, batch, i) && this.#isThere(place, batch, refs, i))
@@ -450,8 +450,7 @@ export class HeadAppender {
     this.#words[at * 2 + 1] = this.#batchWords[i * 2 + 1] as number;
     if (timeMs > this.#newestMs) this.#newestMs = timeMs;
     if (batch.histograms !== undefined) this.#picks.push(i);
-    const givenMs = batch.startTimes?.[i] ?? 0;
-    const startMs = isStartZero(timeMs, givenMs) ? 0 : givenMs;
+    const startMs = isStartZeroAt(batch, i) ? 0 : (batch.startTimes?.[i] ?? 0);
     if (batch.startTimes !== undefined) this.#startTimes[at] = startMs;
     this.#head.setStartTime(ref, timeMs, startMs);
   }
