@@ -121,6 +121,8 @@ export class RuleGroups {
   #hasOpenGaps: StepInputs['hasOpenGaps'] = () => true;
   /** On the monotonic clock. A node is configured once it has joined its cluster. */
   #configuredSinceMs = Number.POSITIVE_INFINITY;
+  /** On the monotonic clock: the last change of the configuration. */
+  #configuredAtMs = Number.POSITIVE_INFINITY;
   #resends = 0;
   #started = 0;
 
@@ -180,7 +182,8 @@ export class RuleGroups {
     this.#byRecord = Map.groupBy(recording, ({ record }) => record);
     const ruleMetrics = new Set([alertsMetric, alertsForStateMetric, ...this.#byRecord.keys()]);
     this.#hasOpenGaps = (name) => options.hasOutOfOrderWindow || ruleMetrics.has(name);
-    this.#configuredSinceMs = Math.min(this.#configuredSinceMs, this.#deps.clock.monotonicMs());
+    this.#configuredAtMs = this.#deps.clock.monotonicMs();
+    this.#configuredSinceMs = Math.min(this.#configuredSinceMs, this.#configuredAtMs);
     const text = JSON.stringify(options);
     const isSame = text === this.#shared?.text;
     this.#shared = { text, options: groupOptions(options) };
@@ -227,6 +230,7 @@ export class RuleGroups {
         hasOpenGaps: (name) => this.#hasOpenGaps(name),
         servingSinceMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredSinceMs,
       },
+      configuredAtMs: () => clock.nowMs() - clock.monotonicMs() + this.#configuredAtMs,
       expressionsOf: (metric) => this.#byRecord.get(metric)?.map(({ expr }) => expr) ?? [],
       sendAlerts: (alerts) =>
         callThread(support, postAlertsCall, { alerts, fence: shared.fence, consumer: consumer() }),

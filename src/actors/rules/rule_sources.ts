@@ -11,6 +11,7 @@ import {
   type QueryResponse,
   type RuleGroupDeps,
   readsOf,
+  type VectorSample,
 } from '../../alerts/rules/index.ts';
 import {
   type Clock,
@@ -25,7 +26,7 @@ import { compileScope, fromFlat, isSubscope, type WriteBatch } from '../../lib/m
 import { isMemoryError } from '../../lib/promql/index.ts';
 import type { ActorRef } from '../../lib/runtime/index.ts';
 import type { Tracer } from '../../lib/tracing/index.ts';
-import type { Engine } from '../../query/promql/index.ts';
+import { type Engine, monotoneReads } from '../../query/promql/index.ts';
 import {
   type BatchResults,
   type Queries,
@@ -41,6 +42,7 @@ import type { QueryActivity } from '../query/query_activity.ts';
 import { QueryEntrance } from '../query/query_entrance.ts';
 import { FullDisks } from './full_disks.ts';
 import { missingSamplesCall, type RuleOptions, type RuleSupportMessage } from './messages.ts';
+import { PresentSamples } from './present_samples.ts';
 import type { TableCheck } from './table_check.ts';
 import { writeError } from './write_error.ts';
 
@@ -59,7 +61,7 @@ const entranceOf = (entriesMax: number, deps: RuleSourcesDeps): QueryEntrance =>
   new QueryEntrance({ clock: deps.clock, observer: overloadReporter('rules', deps), entriesMax });
 
 export interface RuleSourcesDeps {
-  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads'>;
+  readonly queries: Pick<Queries, 'vector' | 'vectors' | 'metricsRead' | 'select' | 'plannedReads' | 'parse'>;
   readonly engine: Pick<Engine, 'memoryFor' | 'requireMemory'>;
   readonly router: Pick<Router, 'ingest'>;
   readonly view: ClusterView;
@@ -79,6 +81,7 @@ export class RuleSources {
   readonly #accounting: QueryAccounting;
   readonly #table: TableCheck;
   readonly #disks: FullDisks;
+  readonly #present: PresentSamples;
   readonly #alertMemory = new AlertMemory((bytes, kind) =>
     this.#deps.engine.requireMemory(kind === 'new' ? 'new alerts' : 'rule', bytes),
   );
@@ -93,6 +96,7 @@ export class RuleSources {
     this.#entrance = entranceOf(0, deps);
     this.#table = deps.tableCheck;
     this.#disks = new FullDisks(deps.view, deps.clock);
+    this.#present = new PresentSamples(deps.view, deps.clock);
     this.#accounting = new QueryAccounting({
       ...deps,
       // The node's metrics are sums over its threads, and the control thread reports the limit.
@@ -121,6 +125,7 @@ export class RuleSources {
     RuleGroupDeps,
     | 'query'
     | 'queryBatch'
+    | 'certainResults'
     | 'metricsRead'
     | 'append'
     | 'readSeries'
@@ -129,30 +134,16 @@ export class RuleSources {
     | 'holdReason'
     | 'missingSamples'
   > {
-    const { reads, writes, consumer } = confinement ?? {};
+    const { reads, writes } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
     return {
-      query: (expr, timeMs, signal, { file, name, partialData }, round) =>
-        this.#accounting
-          .one(
-            { ...this.#specAt(timeMs), expr, ...(reads && { scope: readsOf(confinement, expr), consumer }) },
-            { ruleGroup: { file, name } },
-            (turn, spec) =>
-              this.#run(spec, { name, text: expr }, turn, signal, (admitted) =>
-                // Rules with different scopes must not share the results of their subexpressions.
-                this.#deps.queries.vector(
-                  { ...admitted, round: readsOf(confinement, expr) === reads ? round : undefined },
-                  signal,
-                ),
-              ),
-          )
-          .then(responseOf, (error: unknown) => {
-            const hasOtherCause = signal.aborted || isRuleFault(error) || isMemoryError(error);
-            if (!this.#deps.view.isSplitting || hasOtherCause || partialData === 'evaluate') throw error;
-            // A worker that is splitting its stores can read no shard. The rule is held as if all shards were down.
-            return { vector: [], incomplete: true, lacksPast: true, warnings: [errorText(error)] };
-          }),
+      query: (expr, timeMs, signal, group, round) =>
+        this.#query({ ...this.#specAt(timeMs), expr, round }, confinement, group, signal),
+      certainResults: (expr, timeMs, signal, group, response) =>
+        this.#certainResults({ ...this.#specAt(timeMs), expr }, response, (spec) =>
+          this.#query(spec, confinement, group, signal),
+        ),
       queryBatch: confinement === undefined ? this.#queryBatch : undefined,
       holdReason: (type) => this.#disks.holdReason(type),
       missingSamples: async (metrics) => {
@@ -184,6 +175,57 @@ export class RuleSources {
         return { series, incomplete: isIncomplete, isUnsettled };
       },
     };
+  }
+
+  #query(
+    { round, ...query }: QuerySpec,
+    confinement: Confinement | undefined,
+    { file, name, partialData }: Parameters<RuleGroupDeps['query']>[3],
+    signal: AbortSignal,
+  ): Promise<QueryResponse> {
+    const { reads, consumer } = confinement ?? {};
+    const scope = readsOf(confinement, query.expr);
+    return this.#accounting
+      .one({ ...query, ...(reads && { scope, consumer }) }, { ruleGroup: { file, name } }, (turn, spec) =>
+        this.#run(spec, { name, text: query.expr }, turn, signal, (admitted) =>
+          // Rules with different scopes must not share the results of their subexpressions.
+          this.#deps.queries.vector({ ...admitted, round: scope === reads ? round : undefined }, signal),
+        ),
+      )
+      .then(responseOf, (error: unknown) => {
+        const hasOtherCause = signal.aborted || isRuleFault(error) || isMemoryError(error);
+        if (!this.#deps.view.isSplitting || hasOtherCause || partialData === 'evaluate') throw error;
+        // A worker that is splitting its stores can read no shard. The rule is held as if all shards were down.
+        return { vector: [], incomplete: true, lacksPast: true, warnings: [errorText(error)] };
+      });
+  }
+
+  /**
+   * A result of a monotone expression is certain if all samples that it reads are present. If only the lookback reaches
+   * into missing data, the query is repeated with a shorter one.
+   */
+  async #certainResults(
+    spec: QuerySpec,
+    response: QueryResponse | undefined,
+    query: (spec: QuerySpec) => Promise<QueryResponse>,
+  ): Promise<VectorSample[]> {
+    const { lookbackMs } = spec.limits;
+    const reads = monotoneReads(this.#deps.queries.parse(spec.expr), lookbackMs);
+    if (reads === undefined) return [];
+    const { vector } = response ?? (await query(spec));
+    const presentSinceMs = this.#present.lookup();
+    const byLookback = Map.groupBy(vector, ({ labels }) => {
+      const sinceMs = presentSinceMs(reads.isPerSeries ? labels : undefined);
+      return Math.min(lookbackMs, Math.floor(spec.startMs - reads.reachMs - sinceMs));
+    });
+    let certain = byLookback.get(lookbackMs) ?? [];
+    for (const [shorterMs, samples] of byLookback) {
+      if (shorterMs <= 0 || shorterMs === lookbackMs) continue;
+      const again = await query({ ...spec, limits: { ...spec.limits, lookbackMs: shorterMs } });
+      const keys = new Set(again.vector.map(({ labels }) => labels.key()));
+      certain = certain.concat(samples.filter(({ labels }) => keys.has(labels.key())));
+    }
+    return certain;
   }
 
   plannedReads(expr: string, timeMs: number): Promise<readonly PlannedRead[]> {

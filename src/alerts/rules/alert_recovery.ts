@@ -70,7 +70,10 @@ export class AlertRecovery {
   async prepare(rule: AlertingRule, slotMs: number, signal: AbortSignal): Promise<void> {
     const { shared, readSeries, stepInputs, clock, log } = this.#deps;
     const { options, schedule, queryOffsetMs } = this.#group;
-    if (shared.isSuspended) throw new RuleSuspendedError();
+    if (shared.isSuspended) {
+      rule.hold.wasSuspended = true;
+      throw new RuleSuspendedError();
+    }
     if (shared.mustTakeOver) await this.takeOver();
     if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
     const times = {

@@ -33,7 +33,7 @@ import {
 import type { RuleConfig } from './config.ts';
 import type { Confine } from './confinement.ts';
 import { AlertMemoryError, DuplicateLabelsError, PartialDataError, RuleLimitError } from './errors.ts';
-import { Hold, type HoldContext, isOverdue, slotOf } from './hold.ts';
+import { backdate, Hold, type HoldContext, isOverdue, slotOf } from './hold.ts';
 import { RuleStatus } from './rule_status.ts';
 import type { QueryFunc, QueryResponse, VectorSample } from './types.ts';
 
@@ -177,6 +177,22 @@ export class AlertingRule {
     return keys;
   }
 
+  /** The last step whose alerts are known, with the time since which each pending one had been found at every step. */
+  lastKnown(intervalMs: number): {
+    slotMs: number;
+    sinceMs: ReadonlyMap<string, number>;
+    firing: ReadonlySet<string>;
+  } {
+    const firing = new Set(this.#active.keys().filter((key) => this.#active.get(key)?.state === 'firing'));
+    if (this.hold.certain !== undefined) return { ...this.hold.certain, firing };
+    const beforeHoldMs = (this.hold.keptSinceMs ?? Number.POSITIVE_INFINITY) - intervalMs;
+    const slotMs = Math.min(this.lastSlotMs ?? Number.NEGATIVE_INFINITY, beforeHoldMs);
+    const sinceMs = new Map(this.inheritedActiveAtMs);
+    for (const [key, { state, activeAtMs }] of this.#active)
+      if (state === 'pending') sinceMs.set(key, activeAtMs);
+    return { slotMs, sinceMs, firing };
+  }
+
   /** Starts `for` again at `activeAtMs`, for an alert from `pendingAt`. */
   restartFor(key: string, activeAtMs: number): void {
     const alert = this.#active.get(key);
@@ -198,15 +214,16 @@ export class AlertingRule {
   /**
    * Advances every alert and returns the samples to write; the caller adds timestamps. The state is unchanged if the
    * query fails or the alerts do not fit in memory. A rule that is held throws PartialDataError, and advances only the
-   * alerts that have waited five minutes.
+   * alerts that are certain or have waited five minutes.
    */
   async evaluate(context: EvaluationContext): Promise<VectorSample[]> {
     const response = await responseOf(this.config.expr, context);
     // This retry is only for a delayed resolution. The other alerts have had their evaluation.
-    if (context.slotMs !== undefined && this.hold.endMs === undefined)
+    if (context.slotMs !== undefined && this.hold.endMs === undefined && !this.hold.wasSuspended)
       return this.#endDelays(response, context);
     const { isKept, sinceMs } = this.hold.admit(response, context);
     if (isKept) {
+      await this.#advanceCertain(context);
       await this.#advanceOverdue(response, context);
       throw new PartialDataError(response.warnings);
     }
@@ -222,6 +239,34 @@ export class AlertingRule {
     const delayed = await this.hold.delay(ending, sinceMs, context);
     context.signal.throwIfAborted();
     return this.advance(found, context, new Set(delayed));
+  }
+
+  async #advanceCertain(context: EvaluationContext): Promise<void> {
+    const { certainty, limit } = context;
+    if (certainty === undefined) return;
+    const found = await this.#foundAlerts(certainty.vector, context);
+    if (limit > 0 && found.size > limit) {
+      this.#active.clear();
+      throw new RuleLimitError(limit, found.size, 'alerts');
+    }
+    if (context.claimNew !== undefined) await context.claimNew(await this.#countNew(found, context));
+    await forEachPaced(found, context, ([key, alert]) => {
+      // The staleness marker that ended its ALERTS_FOR_STATE may be among the missing data.
+      this.inheritedActiveAtMs?.delete(key);
+      this.#merge(key, alert);
+    });
+    await forEachPaced(this.#active, context, ([key, alert]) => {
+      const sinceMs = found.has(key) ? certainty.sinceMs.get(key) : undefined;
+      backdate(alert, sinceMs);
+      // An alert that was pending before the hold waits for its end, unless it has been certain for a whole `for`.
+      if (
+        sinceMs !== undefined &&
+        (alert.state === 'firing' || certainty.slotMs - sinceMs >= this.config.forMs)
+      )
+        this.#advance(key, alert, true, context);
+      const beganInHold = alert.state === 'pending' && alert.activeAtMs >= (this.hold.keptSinceMs as number);
+      if (sinceMs === undefined && beganInHold) this.#active.delete(key);
+    });
   }
 
   /**
@@ -243,11 +288,19 @@ export class AlertingRule {
 
   async #endDelays(response: QueryResponse, context: EvaluationContext): Promise<VectorSample[]> {
     await this.#advanceOverdue(response, context);
-    const active = this.alerts.filter(({ state }) => state !== 'inactive');
     const isDelayed = ({ state, heldSinceMs }: Alert): boolean =>
       state === 'firing' && heldSinceMs !== undefined;
-    this.hold.noteDelayed(active.filter(isDelayed).length);
-    return this.restored ? active.flatMap((alert) => this.#samples(alert)) : [];
+    this.hold.noteDelayed(this.alerts.filter(isDelayed).length);
+    return this.currentSamples(context);
+  }
+
+  /** The samples of the alerts as they are. */
+  async currentSamples(pacing: Parameters<typeof forEachPaced>[1]): Promise<VectorSample[]> {
+    const samples: VectorSample[] = [];
+    await forEachPaced(this.restored ? this.alerts : [], pacing, (alert) => {
+      if (alert.state !== 'inactive') samples.push(...this.#samples(alert));
+    });
+    return samples;
   }
 
   /** One step of the state machine. `found` has the alerts that the expression returned, by label set; the rule keeps the new ones. */

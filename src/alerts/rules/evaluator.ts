@@ -10,6 +10,7 @@ import type { AlertClaim } from './alert_memory.ts';
 import type { AlertRecovery } from './alert_recovery.ts';
 import type { AlertSender } from './alert_sender.ts';
 import { AlertingRule, type EvaluationContext, responseOf } from './alerting_rule.ts';
+import { CertainAlerts } from './certain_alerts.ts';
 import { AlertMemoryError, isRuleFault, PartialDataError, RuleSuspendedError } from './errors.ts';
 import type { GroupSetup, RuleGroupDeps } from './group_deps.ts';
 import { limitedIntervalOf } from './hold.ts';
@@ -42,6 +43,7 @@ export class Evaluator {
   readonly #writer: ResultWriter;
   readonly #missedSteps: MissedSteps | undefined;
   readonly #pendingSteps: PendingSteps;
+  readonly #certainAlerts: CertainAlerts;
   readonly #batches: QueryBatches | undefined;
 
   constructor(group: GroupSetup, deps: Deps, parts: Parts) {
@@ -51,6 +53,7 @@ export class Evaluator {
     this.#writer = new ResultWriter(deps.append, deps.clock);
     this.#missedSteps = this.#trackMissedSteps();
     this.#pendingSteps = new PendingSteps(group, deps, (slotMs, signal) => this.#context(slotMs, signal));
+    this.#certainAlerts = new CertainAlerts(group, deps, (slotMs, signal) => this.#context(slotMs, signal));
     const { queryBatch } = deps;
     this.#batches = queryBatch && new QueryBatches(group.config, group.rules, { ...deps, queryBatch });
   }
@@ -210,11 +213,15 @@ export class Evaluator {
     metrics.evaluations.inc({ rule_group: this.#group.key });
     try {
       const response = await pending;
-      if (rule instanceof AlertingRule) await this.#pendingSteps.check(rule, response, step);
       const { length } = response.vector;
       const isLarge = step.stored !== undefined && length > smallAlertsMax;
       if (isLarge) await this.#claim('results', length, step);
-      const context = this.#ruleContext(rule, response, step);
+      let context = this.#ruleContext(rule, response, step);
+      if (rule instanceof AlertingRule) {
+        const certainty = await this.#certainAlerts.find(rule, response, step);
+        if (certainty !== undefined) context = { ...context, certainty };
+        await this.#pendingSteps.check(rule, response, step);
+      }
       const claimNew = (alerts: number): Promise<void> => this.#claim('new', alerts, step);
       run.samples = await rule.evaluate(isLarge ? { ...context, claimNew } : context);
       // The rule may read its own earlier steps.
@@ -236,6 +243,8 @@ export class Evaluator {
       if (isRuleFault(error)) return this.#parts.sender.letExpire(rule);
       if (error instanceof AlertMemoryError) rule.forgetSentResolutions();
       this.#parts.sender.renew(rule, step);
+      if (error instanceof PartialDataError && rule.hold.hasHadCertain && rule.restored)
+        step.unwritten.push({ ...run, samples: await rule.currentSamples({ clock, signal }), isHeld: true });
     }
   }
 
@@ -254,7 +263,9 @@ export class Evaluator {
     const shareMs = (clock.monotonicMs() - startMs) / runs.length;
     for (const run of runs) {
       run.durationMs += shareMs;
-      if (errors.has(run.rule)) {
+      if (run.isHeld) {
+        if (!errors.has(run.rule)) await this.#stored(run.index, run.samples, step.slotMs);
+      } else if (errors.has(run.rule)) {
         // A batch reports only the first limit that it exceeds, which may be another rule's.
         this.#batches?.isolate(run.index);
         this.#failed(run, errors.get(run.rule), step);
@@ -290,7 +301,7 @@ export class Evaluator {
     if (rule instanceof RecordingRule) this.#missedSteps?.failed(rule, step.slotMs, error);
     const isHeld = error instanceof PartialDataError || error instanceof RuleSuspendedError;
     (isHeld ? metrics.held : metrics.evaluationFailures).inc({ rule_group: this.#group.key });
-    if (rule instanceof AlertingRule && !isHeld) rule.hold.effect = undefined;
+    if (rule instanceof AlertingRule && !isHeld) rule.hold.failed();
     // Logged when a rule starts and stops failing. In between, its health and the metrics show it.
     if (!wasFailing) {
       log.warn(

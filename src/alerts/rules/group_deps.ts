@@ -14,7 +14,15 @@ import type { GroupSchedule } from './schedule.ts';
 import { type SharedGroupState, unsharedState } from './shared_state.ts';
 import type { StepInputs } from './step_inputs.ts';
 import type { TakenOver } from './taken_over.ts';
-import type { AlertSink, Appender, BatchQueryFunc, GroupQueryFunc, SeriesReader } from './types.ts';
+import type {
+  AlertSink,
+  Appender,
+  BatchQueryFunc,
+  GroupQueryFunc,
+  QueryResponse,
+  SeriesReader,
+  VectorSample,
+} from './types.ts';
 
 export interface RuleGroupOptions {
   /** Used where the group has no interval of its own. */
@@ -55,6 +63,16 @@ interface NodeDeps
    */
   readonly onStored: (ruleIndex: number, timestampMs: number) => Promise<unknown> | undefined;
   readonly onRefusal: OnRefusal;
+  /** The results of a query that it would also have with all data. `response` is its result, if the caller has run it. */
+  readonly certainResults: (
+    expr: string,
+    timeMs: number,
+    signal: AbortSignal,
+    group: Parameters<GroupQueryFunc>[3],
+    response?: QueryResponse,
+  ) => Promise<readonly VectorSample[]>;
+  /** When the rules last changed, or this node started. A rule may have been another before that. */
+  readonly configuredAtMs: () => number;
   /** The reason why rules of this type lack recent samples although their queries are complete, if any. */
   readonly holdReason: (type: Rule['type']) => string | undefined;
   readonly alertMemory: AlertMemory;
@@ -77,6 +95,8 @@ export function standaloneDeps(): NodeDeps {
     expressionsOf: () => [],
     onStored: () => undefined,
     onRefusal: () => undefined,
+    certainResults: async () => [],
+    configuredAtMs: () => 0,
     holdReason: () => undefined,
     alertMemory: new AlertMemory(() => undefined),
     reportGap: () => undefined,

@@ -1,7 +1,8 @@
 /**
  * A hold is the only way in which missing data changes an alert's timing. It acts in two cases:
  *
- * - The rule's query is incomplete, for example because a shard's only replica is down. The rule then keeps its state.
+ * - The rule's query is incomplete, for example because a shard's only replica is down. The rule then keeps its state,
+ *   except that the alerts that the missing data cannot disprove start and fire (see certain_alerts.ts).
  * - The query is complete, but samples that a firing alert may depend on were refused or not scraped. Only the resolution of
  *   that alert is then delayed.
  *
@@ -10,7 +11,7 @@
  */
 import type { Alert } from './alert.ts';
 import type { RuleConfig, RuleGroupConfig } from './config.ts';
-import type { PartialDataPolicy, QueryResponse } from './types.ts';
+import type { PartialDataPolicy, QueryResponse, VectorSample } from './types.ts';
 
 /**
  * The longest hold. It equals the default lookback, so Prometheus also reacts five minutes late to a series that stops.
@@ -20,6 +21,14 @@ export const holdMaxMs: number = 5 * 60_000;
 
 /** A group with a longer interval than this retries its held rules between its evaluations. See hold_retries.ts. */
 export const unretriedIntervalMsMax: number = 60_000;
+
+/** The part of a step's result that the missing data cannot disprove. */
+export interface Certainty {
+  readonly slotMs: number;
+  readonly vector: readonly VectorSample[];
+  /** By the label set of each alert, the step since which every step has had it. */
+  readonly sinceMs: ReadonlyMap<string, number>;
+}
 
 export interface HoldContext {
   readonly timeMs: number;
@@ -31,6 +40,7 @@ export interface HoldContext {
    * `partial_data: hold` explicitly. A group without the setting also holds, but for at most five minutes.
    */
   readonly limitedIntervalMs?: number | undefined;
+  readonly certainty?: Certainty | undefined;
   /** Returns those of the alerts that may depend on refused samples or skipped scrapes. */
   readonly lackingInputs?: (alerts: readonly Alert[]) => Promise<readonly Alert[]>;
 }
@@ -67,6 +77,12 @@ export class Hold {
   incompleteSinceMs: number | undefined;
   /** What missing data did to the last evaluation. */
   effect: HoldEffect | undefined;
+  /** The alerts that were certain at the last held step. */
+  certain: Omit<Certainty, 'vector'> | undefined;
+  /** Whether any alert has been certain during this hold. */
+  hasHadCertain = false;
+  /** Whether the rule has left out its last step, because another node may have been evaluating it. */
+  wasSuspended = false;
   /** The time of the first held evaluation since the rule last updated the states of its alerts. */
   #keptSinceMs: number | undefined;
   /**
@@ -86,9 +102,15 @@ export class Hold {
     return this.incompleteSinceMs + holdMaxMs;
   }
 
+  /** Whether missing data or a missing quorum may delay the alerts of this result. A full disk holds all of them. */
+  needsCertainty({ incomplete }: QueryResponse): boolean {
+    return !this.#isUnlimited && (incomplete || this.wasSuspended || this.#keptSinceMs !== undefined);
+  }
+
   /** Continues the hold that the rule had on another node, if any. */
   resume(sinceMs: number | undefined, nowMs: number): void {
     this.incompleteSinceMs = sinceMs;
+    this.certain = undefined;
     // If the hold began over five minutes ago, the other node has ended it, and has already delayed the pending alerts
     // for it.
     this.#keptSinceMs = sinceMs !== undefined && nowMs - sinceMs <= holdMaxMs ? sinceMs : undefined;
@@ -96,6 +118,7 @@ export class Hold {
 
   /** Follows a step of the wall clock. */
   shift(stepMs: number): void {
+    this.certain = undefined;
     if (this.incompleteSinceMs !== undefined) this.incompleteSinceMs += stepMs;
     if (this.#keptSinceMs !== undefined) this.#keptSinceMs += stepMs;
   }
@@ -124,13 +147,17 @@ export class Hold {
     this.incompleteSinceMs = isIncomplete ? sinceMs : undefined;
     if (isIncomplete) this.effect = { kind: isKept ? 'kept' : 'evaluated', warnings };
     if (isKept) this.#keptSinceMs ??= slotMs;
+    if (context.certainty !== undefined)
+      this.certain = { slotMs: context.certainty.slotMs, sinceMs: context.certainty.sinceMs };
+    this.hasHadCertain = isKept && (this.hasHadCertain || (this.certain?.sinceMs.size ?? 0) > 0);
+    this.wasSuspended = false;
     return { isKept, sinceMs };
   }
 
   /**
    * Ends the hold, if there is one. Call it before the rule updates its `alerts` with those that the query has `found`.
    * Each alert that waits to fire or to resolve gets a `heldSinceMs`: the earliest time at which it could have done so
-   * without the hold.
+   * without the hold. No time is taken from an alert that has been certain meanwhile.
    */
   release(
     alerts: Iterable<Alert>,
@@ -140,16 +167,20 @@ export class Hold {
   ): void {
     const [slotMs, keptSinceMs = slotMs] = [slotOf(context), this.#keptSinceMs];
     const intervalMs = this.#isUnlimited ? undefined : context.limitedIntervalMs;
-    [this.#keptSinceMs, this.#isUnlimited] = [undefined, false];
-    if (keptSinceMs >= slotMs) return;
-    for (const alert of alerts) {
+    const certain = this.certain?.slotMs === slotMs ? this.certain.sinceMs : undefined;
+    [this.#keptSinceMs, this.#isUnlimited, this.certain] = [undefined, false, undefined];
+    if (keptSinceMs >= slotMs && certain === undefined) return;
+    const all = [...alerts];
+    for (const alert of keptSinceMs < slotMs ? all : []) {
       if (alert.state === 'pending') discount(alert, slotMs - keptSinceMs, { slotMs, forMs, intervalMs });
       else if (alert.state === 'firing' && !found.has(alert.labels.key()))
         restartKeeping(alert, keptSinceMs, { slotMs, keepFiringForMs, intervalMs });
     }
     // A new alert's condition may have been true since the hold began, so it could have fired one `for` after that. The
     // rule uses this value only for alerts that are new, and ignores it for those that it already has.
-    if (intervalMs !== undefined) for (const alert of found.values()) alert.heldSinceMs = keptSinceMs + forMs;
+    if (intervalMs !== undefined && keptSinceMs < slotMs)
+      for (const alert of found.values()) alert.heldSinceMs = keptSinceMs + forMs;
+    for (const alert of [...all, ...found.values()]) backdate(alert, certain?.get(alert.labels.key()));
   }
 
   /** Of the firing alerts that this evaluation would resolve, returns those that keep firing. */
@@ -165,11 +196,23 @@ export class Hold {
     return delayed;
   }
 
+  /** Call when an evaluation has failed for another reason than missing data. */
+  failed(): void {
+    this.effect = undefined;
+    this.wasSuspended = false;
+  }
+
   /** Call after an evaluation with the number of alerts whose resolution is still delayed. */
   noteDelayed(alerts: number): void {
     if (alerts > 0) this.effect = { kind: 'delayed', alerts };
     else if (this.incompleteSinceMs === undefined) this.effect = undefined;
   }
+}
+
+/** Starts a pending alert's `for` no later than the step since which it has been certain. */
+export function backdate(alert: Alert, sinceMs: number | undefined): void {
+  if (alert.state === 'pending' && sinceMs !== undefined)
+    alert.activeAtMs = Math.min(alert.activeAtMs, sinceMs);
 }
 
 /**

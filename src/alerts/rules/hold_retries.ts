@@ -83,7 +83,7 @@ export class HoldRetries {
   }
 
   #dueMsOf(rule: AlertingRule): number {
-    const isKept = (rule.hold.endMs ?? 0) > this.#lastMs;
+    const isKept = rule.hold.wasSuspended || (rule.hold.endMs ?? 0) > this.#lastMs;
     return deadlinesOf(rule)
       .filter((deadlineMs) => deadlineMs > this.#lastMs)
       .reduce((a, b) => Math.min(a, b), isKept ? this.#lastMs + this.#pauseMs : Number.POSITIVE_INFINITY);

@@ -41,8 +41,11 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
     ? { series: [], incomplete: false }
     : await options.readSeries(stateMatchers(rule), fromMs, timeMs, options.signal);
   const recorded = await recordedAlerts(series, timeMs, options);
+  const lastAgeMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
+  // An alert that the last step lacks has ended, even if its staleness marker is on a node that is down.
+  const ageMsMax = incomplete ? Math.min(gapMsMax, lastAgeMs + intervalMs / 2) : gapMsMax;
   const recent = [...recorded].filter(
-    ([, { ageMs, activeAtMs }]) => ageMs <= gapMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
+    ([, { ageMs, activeAtMs }]) => ageMs <= ageMsMax && activeAtMs >= 0 && activeAtMs <= slotMs,
   );
   rule.inheritedActiveAtMs = new Map(recent.map(([key, { activeAtMs }]) => [key, activeAtMs]));
   // Old samples do not always mean an outage. A rule that is held writes none, and newer ones may be on a node that is down.
@@ -62,8 +65,7 @@ export async function resumeRule(rule: AlertingRule, options: ResumeOptions): Pr
   });
   rule.replaceAlerts(kept);
   rule.restored ||= firesWithoutRestore(rule, [...recorded.keys()], options.gracePeriodMs);
-  const ageMs = [...recorded.values()].reduce((least, one) => Math.min(least, one.ageMs), Infinity);
-  rule.lastSlotMs = recorded.size === 0 ? undefined : slotMs - ageMs;
+  rule.lastSlotMs = recorded.size === 0 ? undefined : slotMs - lastAgeMs;
   return incomplete ? undefined : rule.lastSlotMs;
 }
 

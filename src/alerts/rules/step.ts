@@ -27,4 +27,6 @@ export interface RuleRun {
   readonly startMs: number;
   samples: readonly VectorSample[];
   durationMs: number;
+  /** The rule is held, and writes its alerts only because some of them may have started or fired. */
+  readonly isHeld?: true;
 }

@@ -4,6 +4,7 @@ export { encodeSide } from './codec/side.ts';
 export { reportedLabels } from './distribute/dependency.ts';
 export { type DistributedPlan, distribute, type NotPushed } from './distribute/distribute.ts';
 export { emptyWithout, type SelectorReach } from './distribute/empty_without.ts';
+export { monotoneReads } from './distribute/monotone.ts';
 export { hasInnerAggregation, type JobRule } from './distribute/nested.ts';
 export {
   evaluatePartial,

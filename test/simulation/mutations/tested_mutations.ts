@@ -609,6 +609,22 @@ export const testedMutations: readonly Mutation[] = [
       '',
     ],
   ),
+  ...noticedBy(
+    'regression',
+    'test/simulation/nodes/scenarios/alerts/outage.test.ts',
+    [
+      'a hold delays a certain alert',
+      'alerts/rules/alerting_rule',
+      'await this.#advanceCertain(context);',
+      '',
+    ],
+    [
+      'a recorded series is certain during a hold',
+      'alerts/rules/certain_alerts',
+      'if (this.#readsRules(rule)) return undefined;',
+      '',
+    ],
+  ),
   ...noticedBy('regression', 'src/alerts/rules/hold.test.ts', [
     'a hold uses up keep_firing_for',
     'alerts/rules/hold',
