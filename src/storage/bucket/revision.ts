@@ -13,6 +13,10 @@ import type { BucketParts } from './parts.ts';
 export const keptMs = ({ hosted }: BucketParts, state: BucketState): number =>
   longestRetentionMs(state, hosted.directories[0]?.history.bucketRetentionMs ?? 0);
 
+/** The same once any grace period has ended. */
+export const configuredMs = ({ hosted }: BucketParts, state: BucketState): number =>
+  longestRetentionMs(state, hosted.directories[0]?.history.configuredMs ?? 0);
+
 export function newManifest(
   parts: BucketParts,
   state: BucketState,
@@ -25,7 +29,7 @@ export function newManifest(
     clusterId,
     splits: table.splits?.filter(({ from }) => from < origin.shards) ?? [],
     placedJobs: table.placement?.jobs.map(({ job }) => job) ?? [],
-    retentionMs: keptMs(parts, state),
+    retentionMs: configuredMs(parts, state),
     entries,
   };
 }

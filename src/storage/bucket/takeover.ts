@@ -22,7 +22,7 @@ import {
   revisionOf,
 } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
-import { assertOneLocation, keptMs, newManifest, writeDraft } from './revision.ts';
+import { assertOneLocation, configuredMs, newManifest, writeDraft } from './revision.ts';
 import { sweepDeletionRecords } from './sweeper.ts';
 
 interface Found {
@@ -83,7 +83,7 @@ export async function adoptBucket(
   const found = await findManifests(parts, state, true);
   const { manifests } = found;
   await assertNoneLacksManifest(parts, manifests);
-  const retentionMs = keptMs(parts, state);
+  const retentionMs = configuredMs(parts, state);
   const longer = manifests
     .flat()
     .find((one) => one.entries.length > 0 && (one.retentionMs || Infinity) > (retentionMs || Infinity));

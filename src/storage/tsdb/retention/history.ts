@@ -71,6 +71,8 @@ export class History {
   retentionMs = 0;
   /** The same for blocks in a bucket, whose grace period a full disk does not end. */
   bucketRetentionMs = 0;
+  /** The longest retention that is configured now, without the former ones; 0: no limit. */
+  configuredMs = 0;
   stage: Stage = Stage.none;
   /** The longest retention of all nodes and of the rules, as last known to be current. It outlives a restart. */
   confirmedLongestMs = 0;
@@ -89,8 +91,6 @@ export class History {
   #shortestMs = Number.POSITIVE_INFINITY;
   #lifetimesKey = '';
   #cachePeriod = 0;
-  /** The longest retention that is configured now, without the former ones; 0: no limit. */
-  #configuredMs = 0;
   /**
    * The configured retention for which a short disk has ended the grace period. That holds when there is room again,
    * or the other replicas would send back what was deleted.
@@ -140,7 +140,7 @@ export class History {
   noteShortDisk(): void {
     // Without a table, the retention of the other nodes and of the policy is not known.
     if (!this.#cluster.allowsLongBlocks) return;
-    this.#hastenedMs = this.#configuredMs;
+    this.#hastenedMs = this.configuredMs;
     this.#update();
   }
 
@@ -211,7 +211,7 @@ export class History {
     ];
     const agesMs = [
       ...ruleAgesMs.filter((ruleMs) => ageMs < ruleMs),
-      this.#configuredMs || Number.POSITIVE_INFINITY,
+      this.configuredMs || Number.POSITIVE_INFINITY,
       this.#node.retentionBytes > 0 ? heldMs : Number.POSITIVE_INFINITY,
     ];
     return lengthForAge(Math.min(...agesMs));
@@ -227,15 +227,15 @@ export class History {
     const retentionMs = keptMs(ownMs, othersRetentionMs, agreedRetentionMs);
     const isInGrace = rules !== undefined && this.#deps.clock.nowMs() < rules.graceEndMs;
     if (isInGrace) this.stage = Stage.none;
-    this.#configuredMs = keptMs(
+    this.configuredMs = keptMs(
       ownMs,
       othersRetentionMs,
       policyFileLongestMs,
       longestRetentionMs(rules ?? {}),
     );
     const formerMs = [agreedRetentionMs, isInGrace ? rules.formerLongestMs : 0, this.confirmedLongestMs];
-    this.bucketRetentionMs = keptMs(this.#configuredMs, ...formerMs);
-    if (this.#hastenedMs !== this.#configuredMs || this.#hastenedMs === this.bucketRetentionMs)
+    this.bucketRetentionMs = keptMs(this.configuredMs, ...formerMs);
+    if (this.#hastenedMs !== this.configuredMs || this.#hastenedMs === this.bucketRetentionMs)
       this.#hastenedMs = undefined;
     this.retentionMs = this.#hastenedMs ?? this.bucketRetentionMs;
     // While a former retention keeps blocks on the disk, the node's retention has to hide them.

@@ -105,6 +105,7 @@ export interface StoreDirectory {
     History,
     | 'retentionMs'
     | 'bucketRetentionMs'
+    | 'configuredMs'
     | 'noteShortDisk'
     | 'nodeRetentionMs'
     | 'hasSizeLimit'
