@@ -29,7 +29,7 @@ export const int64 = (value: bigint): TemplateInteger =>
   new TemplateInteger('int64', BigInt.asIntN(64, value));
 
 export const byteType = 'uint8';
-export const bytesType = '[]uint8';
+const bytesType = '[]uint8';
 
 export const byteList = (bytes: Uint8Array): TemplateList =>
   new TemplateList(
