@@ -19,7 +19,7 @@ import { assertStored, senders } from './support/scattered_writes.ts';
 
 const windowSeconds = 10;
 const windowsBefore = Math.ceil((Number(process.env['TORCHRING_BENCH_MINUTES'] ?? 1) * 60) / windowSeconds);
-/** Of each period of 100,000 µs. */
+/** The CPU time that a node may use in each cgroup period of 100,000 µs. */
 const quotaMicros = 25_000;
 const roundRequests = 96;
 const retryMs = 100;

@@ -27,8 +27,8 @@ import {
 const seriesPerTarget = 1000;
 const targetCount = Math.max(1, Math.round(chosenSeries(100_000) / seriesPerTarget));
 /**
- * Of every server alike. A server runs for months, and V8 takes two minutes to compile what runs a hundred times a second: until
- * then that compiling, and code that is not compiled, would be measured as if they never ended.
+ * Every server gets the same warm-up. A server runs for months, and V8 takes two minutes to compile what runs a hundred
+ * times a second: until then that compiling, and code that is not compiled, would be measured as if they never ended.
  */
 const warmUpMs = 120_000;
 /** Without targets. */

@@ -12,7 +12,7 @@ const readyDeadlineMs = 600_000;
 const readyIntervalMs = 10;
 /** A peer flushes its in-memory data on shutdown, which can be slow. */
 const stopDeadlineMs = 120_000;
-/** Of /proc/PID/stat on every Linux that Node runs on. */
+/** /proc/PID/stat counts CPU time in these ticks on every Linux that Node.js runs on. */
 const ticksPerSecond = 100;
 
 /** A process's resource use, as the kernel reports it. */
@@ -53,7 +53,7 @@ export function cpuMsOf(pid: number): number {
   return nanoseconds / 1e6;
 }
 
-/** Of this process's children that have ended. */
+/** Returns the CPU time of this process's children that have exited. */
 export function childrenCpuSeconds(): number {
   const fields = statFields(process.pid);
   return (Number(fields[13]) + Number(fields[14])) / ticksPerSecond;

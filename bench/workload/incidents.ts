@@ -129,7 +129,10 @@ function accumulated(values: Float64Array): Float64Array {
   });
 }
 
-/** Of exponential latencies, of which `slowShare` take 25 times the mean and the others make up for it. */
+/**
+ * Returns the share of latencies up to `le`. They are exponential, except that `slowShare` of them take 25 times the
+ * mean; the others are faster, so that the mean holds.
+ */
 function shareBelow(le: number, mean: number, slowShare: number): number {
   const fastMean = (mean * (1 - 25 * slowShare)) / (1 - slowShare);
   return (1 - slowShare) * (1 - Math.exp(-le / fastMean)) + (le >= 25 * mean ? slowShare : 0);

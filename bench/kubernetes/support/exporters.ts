@@ -72,7 +72,7 @@ export async function serveTargets(targets: readonly Target[]): Promise<Exporter
     templates[index] = template;
     const body = filled(template, tick);
     response.setHeader('content-type', 'text/plain; version=0.0.4');
-    // Of the real programs, only kube-state-metrics does not compress by default.
+    // In a real cluster, kube-state-metrics is the only one of these exporters that does not compress by default.
     if (target.labels.job === 'kube-state-metrics') response.writeHead(200).end(body);
     else
       gzip(body, { level: 1 }, (_, bytes) =>

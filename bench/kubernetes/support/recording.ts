@@ -24,7 +24,7 @@ export const recordedMs: number = 3 * intervalMs;
 const cacheDirectory = join(import.meta.dirname, '../../../.cache/recordings');
 const bodyBytesMax = 1 << 26;
 const tag = { series: 0x0a, sample: 0x12, time: 0x10 };
-/** Of a present-day timestamp as a varint. */
+/** A present-day timestamp takes this many bytes as a varint. */
 const timeBytes = 6;
 
 export interface WriteRequest {

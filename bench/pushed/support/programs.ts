@@ -63,7 +63,7 @@ export class Program {
     return (this.servers[0] as Server).url;
   }
 
-  /** Of a program with one process. */
+  /** Only a program with a single process has this directory. */
   get dataDirectory(): string {
     return join(this.#nodes.directory, 'data');
   }

@@ -40,7 +40,7 @@ interface Sources {
 
 interface Sample {
   readonly atMs: number;
-  /** Of the shard. */
+  /** The number of series in the whole shard. */
   readonly series: number;
   readonly target: Omit<LargeTarget, 'usualShardSeries'> | undefined;
 }

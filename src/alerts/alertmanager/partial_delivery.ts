@@ -9,7 +9,7 @@ interface WithReceiverData {
 
 const key = 'pendingRecipients';
 
-/** Of a log entry, or of a request that is being sent. */
+/** `sent` is an entry of the notification log, or a request that is being sent. */
 export const isPartlyDelivered = (sent: WithReceiverData | undefined): boolean =>
   sent?.receiverData?.[key] !== undefined;
 

@@ -9,7 +9,7 @@ import type { PeriodView, PreviewView, RulePreview } from './preview_view.ts';
 import type { ReplayedRule } from './replayed_rules.ts';
 import { RecordedSeries } from './step_vectors.ts';
 
-/** Of one rule: more than a week at 1 s. */
+/** A preview evaluates each rule at most this often, which covers more than a week at an interval of 1 s. */
 const evaluationsMax = 1_000_000;
 const labelCharactersMax = 64 << 20;
 const checkedSteps = 10;

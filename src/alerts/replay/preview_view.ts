@@ -20,14 +20,14 @@ export interface RulePreview {
   readonly selectors?: string | undefined;
   readonly evaluations: number;
   readonly failedEvaluations: number;
-  /** Of the first failed evaluation. */
+  /** The error of the first failed evaluation. */
   readonly error?: string | undefined;
   readonly firingCount: number;
   /** Periods that never fired. */
   readonly pendingCount: number;
   readonly firingSeconds: number;
   readonly periodsOmitted: number;
-  /** Of a rule that was never active: the selectors that match no series at the end of the range. */
+  /** If the rule was never active, these are its selectors that match no series at the end of the range. */
   readonly unmatchedSelectors: readonly string[];
   readonly alerts: readonly { readonly labels: Texts; readonly periods: readonly PeriodView[] }[];
 }

@@ -8,7 +8,10 @@ import { entryKey, type LateSend, type Outcome, type StoredAlert } from '../aler
 import type { PostedAlert } from '../rules/index.ts';
 
 const alertsPerPostMax = 1_000;
-/** Of outcomes, and of late sends. Beyond this the receivers of the others may be notified twice. */
+/**
+ * At most this many outcomes, and as many late sends, wait for the leader. Further ones are dropped, so their receivers
+ * may be notified twice.
+ */
 const reportsMax = 10_000;
 /** The next leader waits only seconds before it repeats them, too short for a round trip each. */
 const concurrentOutcomesMax = 128;

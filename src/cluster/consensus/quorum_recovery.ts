@@ -20,7 +20,7 @@ interface Deps {
 }
 
 export interface RecoveryRequest {
-  /** Of every running node. */
+  /** One report from every running node. */
   readonly reports: readonly LogReport[];
   /** Members that will not return, by the operator's word. */
   readonly gone: readonly string[];
@@ -51,7 +51,7 @@ export class QuorumRecovery {
     }
     const [voters, lost] = [group.node.raft?.voters.length ?? 0, this.lostVoters];
     if (lost.length === 0 || voters - lost.length >= quorumOf(voters)) return [];
-    // Of two nodes, the one that has kept its disk restores the quorum by itself.
+    // In a cluster of two, the node that has kept its disk restores the quorum by itself.
     const members = group.node.isCurrent ? group.node.state.members : [];
     if (
       voters <= 2 &&

@@ -21,7 +21,7 @@ export interface NodeCost {
   readonly megabytes: number;
   /** The RPCs that it served. */
   readonly requests: number;
-  /** Of the WAL. */
+  /** The WAL commits that the node made. */
   readonly commits: number;
 }
 

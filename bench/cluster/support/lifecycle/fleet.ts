@@ -24,7 +24,7 @@ const labelsOf = (target: number, series: number): Labels =>
     path: pathOf(series),
   });
 
-/** Of ten series, six are constant, three are counters and one is a noisy gauge. */
+/** In every ten series, six are constant, three are counters and one is a noisy gauge. */
 function sampleValue(target: number, series: number, round: number): number {
   const id = target * seriesPerTarget + series;
   const kind = series % 10;

@@ -29,7 +29,7 @@ export const sentCounters = {
 export interface Reading {
   readonly seconds: number;
   readonly cpuSeconds: number;
-  /** Of all packets between nodes, with their headers. */
+  /** The bytes of all packets between nodes, including their headers. */
   readonly networkBytes: number;
 }
 

@@ -9,7 +9,7 @@ const statusIntervalMs = 3_000;
 const statusDeadlineMs = 20_000;
 
 export class Watch {
-  /** Of one process. Like `problems`, it covers the time since `reset`. */
+  /** The highest memory use of any one process. Like `problems`, it covers the time since `reset`. */
   peakBytes = 0;
   /** The first message of each code. */
   readonly problems: Map<string, string> = new Map();

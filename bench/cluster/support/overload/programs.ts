@@ -58,7 +58,7 @@ export class Programs {
     return Date.now() < this.#pressureEndMs;
   }
 
-  /** Of the fullest program. */
+  /** Returns the memory use of the program that uses the most. */
   usedBytes(): number {
     return Math.max(0, ...this.#running().map(bytesOf));
   }

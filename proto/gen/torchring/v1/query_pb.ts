@@ -185,7 +185,7 @@ export type PartialPart = Message<"torchring.v1.PartialPart"> & {
   samplesMax: bigint;
 
   /**
-   * Of subqueries that name none.
+   * The step of subqueries that do not specify one.
    *
    * @generated from field: uint64 subquery_step_ms = 7;
    */
@@ -373,7 +373,7 @@ export type PastChangeList = Message<"torchring.v1.PastChangeList"> & {
   sequence: bigint;
 
   /**
-   * Of each change its sequence, and the oldest time that it may have changed.
+   * For each change, these hold its sequence number and the oldest time that it may have affected.
    *
    * @generated from field: repeated uint64 sequences = 3;
    */

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { linkedTemplates } from '../notifiers/linked_messages.ts';
 
-/** Of the templates of 0.7.0 and 0.8.0. */
+/** The SHA-256 digests of the templates that 0.7.0 and 0.8.0 stored. */
 const digests: readonly string[] = [
   '45d8d19907912459e9e4860088401d56485b99db82b471fef2a92e0ee255864d',
   '87ed56793c49042841b03eb7151ab2f2d50bffba7e09367556f85239c36b1a5c',

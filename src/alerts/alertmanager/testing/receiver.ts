@@ -25,7 +25,7 @@ function pausingClock(): Clock {
   };
 }
 
-/** Of one alert. */
+/** The labels of one alert. */
 type Labels = Record<string, string>;
 
 export interface TestReceiver {

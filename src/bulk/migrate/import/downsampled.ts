@@ -157,7 +157,7 @@ function finestPoints(candidates: readonly (readonly Point[])[], rawTimes: Float
   return taken.sort((a, b) => a.timeMs - b.timeMs);
 }
 
-/** Of one resolution: ascending in time, without repeats. */
+/** Merges candidates that have the same resolution. The result is ascending in time and has no duplicates. */
 function chosenPoints(candidates: readonly (readonly Point[])[]): Point[] {
   const samplesOf = (points: readonly Point[]): number => points.reduce((sum, { count }) => sum + count, 0);
   const byWindow = new Map<number, readonly Point[]>();

@@ -29,7 +29,7 @@ class Replica {
     for (let at = 0; at < samples.length; at++) if (!isStaleNaN(this.#values, at)) this.live.push(at);
   }
 
-  /** Of the nth live sample; infinite beyond either end. */
+  /** Returns the timestamp of the nth live sample, or an infinity beyond either end. */
   timeMs(n: number): number {
     const at = this.live[n];
     return at === undefined ? (n < 0 ? -Infinity : Infinity) : (this.samples.timestamps[at] as number);

@@ -87,7 +87,7 @@ export function summaryLines({ counts, resumed, elapsedMs }: Outcome, findings: 
   return lines;
 }
 
-/** Of each part. Only those of a server have one. */
+/** Only the parts that were read from a server have an agreement. */
 type Agreements = ReadonlyMap<Part, Agreement | undefined>;
 
 /** Why the cluster does not have all selected samples. `missing` are those that were read but are not stored. */

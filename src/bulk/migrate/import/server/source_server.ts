@@ -50,7 +50,7 @@ const reportEveryMs = 10_000;
 /** Longer than the default query timeout of Prometheus, Mimir and Thanos, which is two minutes. */
 const silenceMsMax = 150_000;
 const errorBytesMax = 64 * 1024;
-/** Of a response that must be in memory at once. */
+/** The size limit of a response that must be held in memory whole. */
 export const wholeBodyBytesMax: number = 128 << 20;
 
 export class SourceServer {
