@@ -547,7 +547,7 @@ export class GroupNode {
     if (this.propose(encodeCommand({ kind: 'raiseVersion', version }))) this.#proposedVersion = version;
   }
 
-  /** Of two voters, the other may return with an empty disk and a new Raft ID, so that its old ID never votes again. */
+  /** In a group of two voters, the other may return with an empty disk and a new Raft ID, so that its old ID never votes again. */
   #findHeir(raft: RaftCore): void {
     const { voters } = raft.log.config;
     const [other, ...more] = voters.filter((id) => id !== this.selfId);

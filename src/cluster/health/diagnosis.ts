@@ -33,7 +33,7 @@ export interface Examination {
   readonly reports: readonly Dated<HealthReport>[];
   /** Older reports only say what is usual. */
   readonly freshSinceMs: number;
-  /** Of two ends of a link that are otherwise alike, the cheaper one is chosen. */
+  /** If the evidence against both ends of a link is equal, the node with the lower cost is blamed. */
   readonly costOf: (node: string) => number;
 }
 

@@ -26,7 +26,7 @@ export interface Unreached {
 
 export interface HealthReport {
   readonly node: string;
-  /** Of the links, only the fastest and the slowest few. */
+  /** Only the few fastest and slowest links are included. */
   readonly waits: readonly Wait[];
   /** How much the node's own load may add to the waits on its links. */
   readonly loadMs: number;

@@ -40,7 +40,7 @@ const shortageShownAfterMs = 20_000;
  * begin together, can use all spare CPU for minutes without harm.
  */
 const shortageLastsAfterMs = 300_000;
-/** Of fewer members, none is outnumbered by its peers. */
+/** With fewer members than this, a node is never outnumbered by its peers. */
 const membersMin = 3;
 /** For how long a response shows that a quorum exists. A leader that has just been cut off responds too, but not for long. */
 const quorumKnownMs = { atFirst: 3_500, confirmed: 20_000 } as const;

@@ -103,7 +103,7 @@ export class RaftCore {
   get heardMs(): number {
     return this.#role === 'leader' ? this.#ofQuorum(Infinity, ({ heardMs }) => heardMs) : 0;
   }
-  /** Of a read that begins now (section 6.4). */
+  /** The commit index, term and time for a read that begins now (section 6.4). */
   get readPoint(): ReadPoint {
     return { index: this.#commitIndex, term: this.#term, afterMs: this.#nowMs };
   }

@@ -4,7 +4,7 @@ import type { Steps } from '../../lib/base/index.ts';
 /** A few milliseconds. */
 const stepEffort = 8_192;
 
-/** Of one pass over a shard's entry. The unit of effort is the comparison of a replica with a node. */
+/** The effort of one pass over a shard's entry. One unit is the comparison of a replica with a node. */
 export const shardEffort = 16;
 
 export class Effort {

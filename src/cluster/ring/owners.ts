@@ -117,8 +117,8 @@ class Owners {
   }
 
   /**
-   * Of two members that share shards, one owns all of them, up to its share. Writes are then replicated to half as
-   * many nodes, in larger batches.
+   * When two members share shards, one owns all of them, up to its share. Writes are then replicated to half as many
+   * nodes, in larger batches.
    */
   *assignUnowned(): Steps<void> {
     const unowned = [...this.owners.keys()].filter((shard) => this.owners[shard] === '');
@@ -140,7 +140,7 @@ class Owners {
     }
   }
 
-  /** Of the candidates below their share, the one with the fewest other ways to reach it. Without any, the least loaded. */
+  /** Picks the candidate below its share that has the fewest other ways to reach it. If none is below, picks the least loaded. */
   #neediest(shard: number, available: ReadonlyMap<string, number>): string {
     const candidates = this.#candidates(shard);
     const lacking = candidates.filter((id) => !this.#hasFullShare(id));

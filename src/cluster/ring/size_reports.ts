@@ -12,7 +12,7 @@ export interface ShardReport {
   readonly transferBytes: number;
   /** The forecast of `bytes`. Absent with too little history. */
   readonly laterBytes?: number;
-  /** Of the rule groups that run on the shard's owner. */
+  /** The rule evaluations per minute of the groups that run on the shard's owner. */
   readonly rulesPerMinute: number;
 }
 

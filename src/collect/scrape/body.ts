@@ -212,7 +212,7 @@ const decompressors: Readonly<Record<string, Decompressor>> = {
 interface Compressed {
   readonly bytes: Uint8Array;
   readonly decompressor: Decompressor;
-  /** Of the uncompressed bytes. */
+  /** The maximum size after decompression, in bytes. */
   readonly limit: number;
   readonly bytesExpected: number;
 }

@@ -74,7 +74,7 @@ export class MetadataStore {
     return this.#names.size;
   }
 
-  /** Of all lines that are kept. */
+  /** The total size of the metadata lines that are kept. */
   get bytes(): number {
     return this.#texts.keyBytes;
   }

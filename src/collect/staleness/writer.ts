@@ -41,7 +41,7 @@ export interface RuleWriter extends Common {
   /** The timestamp of any evaluation, modulo the interval. */
   readonly phaseMs: number;
   readonly queryOffsetMs: number;
-  /** Of a confined group. Series outside it are another's, whatever their timestamps. */
+  /** Set if the group is confined to a scope. Series outside it belong to another writer, whatever their timestamps. */
   readonly scope?: SeriesScope;
 }
 

@@ -59,7 +59,7 @@ export class Samples {
     this.addFloat(timestamps[index] as number, high, low, startTimes[index] ?? 0);
   }
 
-  /** Of the samples from index `from` on, keeps those within `range` and outside all of `deleted`. */
+  /** From index `from` on, keeps only the samples that are within `range` and outside all of `deleted`. */
   restrict(from: number, range: TimeRange, deleted: readonly TimeRange[]): void {
     const { timestamps } = this;
     let kept = from;

@@ -71,7 +71,7 @@ export class RemoteWrite2Decoder {
   #saidOf = new Float64Array(refsCountMin);
   /** The metadata mark of the current series; 0 when it has no metadata. */
   #metadataMark = 0;
-  /** Of the previous sample of the current series. */
+  /** The start timestamp of the previous sample of the current series. */
   #lastStartMs = 0;
 
   constructor(options: RemoteWrite2Options) {

@@ -51,7 +51,7 @@ export class ByteWriter {
     return this.#bytes;
   }
 
-  /** Of `bytes`, and valid for as long. */
+  /** A view of `bytes`. It too is valid only until the next write. */
   get view(): DataView {
     return this.#view;
   }
@@ -203,7 +203,7 @@ export class ByteReader {
     return this.#bytes.length - this.#at;
   }
 
-  /** Of `bytes`. */
+  /** A view of `bytes`, created on first use. */
   get view(): DataView {
     this.#view ??= new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
     return this.#view;

@@ -87,7 +87,7 @@ export abstract class ProtobufCursor {
         low |= bits << 28;
         high |= bits >> 4;
       } else if (shift < 63) high |= bits << (shift - 32);
-      // Of the tenth byte one bit is left.
+      // Only one bit of the tenth byte fits into 64 bits.
       else high |= (bits & 1) << 31;
       if (byte < 0x80) {
         this.low = low >>> 0;

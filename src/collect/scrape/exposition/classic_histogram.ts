@@ -41,7 +41,7 @@ export class ClassicHistogram {
     this.#hasCount = true;
   }
 
-  /** Of several counts for one bound the first stands. */
+  /** If a bound is given several counts, the first one is kept. */
   setBucket(bound: number, count: number): void {
     const bounds = this.#bounds;
     const counts = this.#counts;

@@ -29,7 +29,7 @@ interface Series {
   readonly bound: number;
   /** Its histogram; -1 for others. */
   readonly group: number;
-  /** Of the family in which it was read. */
+  /** The ID of the histogram family in which the series was read, or `none`. */
   readonly family: number;
   /** The collector's id; -1 when it is no series there. */
   readonly id: number;

@@ -25,7 +25,7 @@ import {
 } from '../testing/proto_writer.ts';
 
 const seed = 20_260_101;
-/** Of wall time, spread over the kinds of jobs. */
+/** The wall time of the whole test, divided among the jobs. */
 const budgetMs = 3_000;
 const protobuf = 'application/vnd.google.protobuf';
 const formats = ['text/plain', 'application/openmetrics-text', protobuf];

@@ -67,7 +67,7 @@ export class OpenMetricsReader implements ExpositionReader {
   readonly #created: CreatedTimes;
   /** A metadata line came since the last sample. */
   #isFamilyNew = false;
-  /** Of the metadata line before, where it is kept track of. */
+  /** The family name of the previous metadata line. It is tracked only with `typeAndUnitLabels`. */
   #familyName = '';
 
   constructor(body: Uint8Array, sink: ExpositionSink, options: ExpositionOptions) {

@@ -17,7 +17,7 @@ import { type ProtoCursor, Wire } from './proto_cursor.ts';
 import { readTimestampMs } from './proto_exemplar.ts';
 import type { HistogramSource } from './sink.ts';
 
-/** Of each list; far above what any client library makes. */
+/** The maximum length of each list of buckets or exemplars, far above what any client library produces. */
 const bucketsMax = 65_536;
 
 const fieldNames: readonly string[] = [

@@ -50,9 +50,9 @@ export function seriesEnd(body: Uint8Array, at: number, dialect: SeriesDialect):
 
 /** What the lines before a series say of it. */
 export interface FamilyContext {
-  /** Of the last TYPE line, whatever its family: Prometheus goes by that too. Empty before the first. */
+  /** The type from the last TYPE line, even if that named another family, as in Prometheus. Empty before the first. */
   type: string;
-  /** Of the last UNIT line; empty when there was none. */
+  /** The unit from the last UNIT line; empty if there was none. */
   unit: string;
 }
 

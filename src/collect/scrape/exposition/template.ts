@@ -22,7 +22,7 @@ const nextLine = 0xffff;
 const anyLine = 0xfffe;
 const comment = 0xfffd;
 const seriesBytesMax = 0x7ffd;
-/** Of samples, between two series that end alike. */
+/** A series can refer to an earlier one with the same labels only if that is at most this many samples back. */
 const backMax = 0xffff;
 /** Beyond, reading would hold the thread, and what is kept would be large. */
 export const templateBytesMax: number = 4 * 1024 * 1024;
@@ -77,7 +77,10 @@ export class ExpositionTemplate {
     this.kept = counts.kept;
   }
 
-  /** Of an exposition that was read well. Undefined when it has anything but known lines and samples without times. */
+  /**
+   * Builds the template of an exposition that parsed without errors. Returns undefined if it has anything but known
+   * lines and samples without timestamps.
+   */
   static of(body: Uint8Array, lines: KnownLines, series: KnownSeries): ExpositionTemplate | undefined {
     const marks: number[] = [];
     const middles = new ByteWriter(1024);

@@ -47,7 +47,7 @@ type Failed = (at: number, state: State) => readonly [Token, number, State];
 
 export interface Lexer {
   readonly text: string;
-  /** Of the last token. */
+  /** The offset at which the last token begins. */
   readonly start: number;
   /** After the last token, or where the scanner failed. */
   readonly at: number;
@@ -214,7 +214,7 @@ function stopped(text: string, at: number, pattern: RegExp | undefined): number 
   return at + (pattern.exec(text)?.[0].length ?? 0);
 }
 
-/** Of text 0.0.4 and 1.0.0. A comment that is neither HELP nor TYPE reaches to the end of its line. */
+/** Lexes the text formats 0.0.4 and 1.0.0. A comment that is neither HELP nor TYPE extends to the end of its line. */
 export const textLexer = (text: string): Lexer =>
   new RuleLexer(text, textRules, (at, state) => {
     if (state !== 'comment') return ['INVALID', stopped(text, at, begunText[state]), state];

@@ -17,7 +17,7 @@ export interface BlockMeta {
   readonly isDeletable: boolean;
   /** It holds all in-order samples of its time range, so that the WAL's samples before its end are obsolete. */
   readonly endsHead: boolean;
-  /** Of a block that Thanos has downsampled; otherwise 0. */
+  /** The resolution to which Thanos has downsampled the block; 0 for raw samples. */
   readonly resolutionMs: number;
   /** Thanos keeps them here and not in the series. Without those that Mimir and Cortex use for their own bookkeeping. */
   readonly externalLabels: Labels;

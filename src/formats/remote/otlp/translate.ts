@@ -50,7 +50,7 @@ export class Translation {
   // The current resource and scope, once they are decoded.
   #resource: ResourceLabels | undefined;
   #scope: OtlpScope | undefined;
-  /** Of all points of the current resource, including dropped ones. */
+  /** The timestamps of all points of the current resource, including dropped ones. */
   readonly #times = new Set<number>();
   /** Where the series of the current point get a zero, or 0. */
   #zeroMs = 0;
