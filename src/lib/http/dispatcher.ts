@@ -63,7 +63,7 @@ export class HttpConnections {
   readonly #rules: ProxyRules | undefined;
   /** By origin, oldest first. The oldest is preferred, so that surplus connections go idle and close. */
   readonly #open = new Map<string, Set<Connection>>();
-  /** Of the connections without a proxy. */
+  /** The remote address of each connection that does not go through a proxy. */
   readonly #addresses = new WeakMap<Connection, string | undefined>();
   readonly #dials = new Set<AbortController>();
   /** By origin. Each resolves with the error if the route is lost, and is aborted by any response. */

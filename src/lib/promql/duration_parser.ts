@@ -15,7 +15,7 @@ const secondsMax = 2 ** 63 / 1e9;
 const bracketPart = 'number, duration, step(), or range()';
 
 const levels: Readonly<Record<string, number>> = { '+': 1, '-': 1, '*': 2, '/': 2, '%': 2, '^': 3 };
-/** Of all durations of one expression. What follows recurses into them. */
+/** All durations of one expression may have this many operators together, because later stages recurse into them. */
 const operatorsMax = 1000;
 const signLevel = 2;
 const powerLevel = 3;

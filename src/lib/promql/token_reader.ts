@@ -17,7 +17,7 @@ export class TokenReader {
   #ahead: Token | undefined;
   #taken = 0;
   #depth = 0;
-  /** Of the part that is being read, e.g. ` in offset, expected number`. */
+  /** Describes the part that is being read, for error messages, e.g. ` in offset, expected number`. */
   #context = '';
 
   constructor(text: string) {

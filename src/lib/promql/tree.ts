@@ -51,7 +51,7 @@ export interface VectorSelector {
   readonly offset?: DurationNode;
   readonly at?: AtModifier;
   readonly extension?: 'anchored' | 'smoothed';
-  /** Of a selector that was made whole: what the text has in its place, null where it has nothing. */
+  /** Set on the completed selector of an `info` call: the selector as the query has it, or null if it was omitted. */
   readonly written?: VectorSelector | null;
 }
 
@@ -167,7 +167,10 @@ export interface Fragment {
   readonly id: number;
   /** E.g. `sum by (job) (rate(x[5m]))`: as it stands in the query where that is known. */
   readonly text: string;
-  /** Of a fragment that combines no series, the aggregation that picks all series of its text; see distribute/every_series.ts. */
+  /**
+   * If the fragment combines no series, this is an aggregation that picks all series of its text; see
+   * distribute/every_series.ts.
+   */
   readonly expr: AggregateExpr;
   /** What the coordinator evaluates first and sends along, for each join in `expr`. */
   readonly sides?: readonly Expr[];

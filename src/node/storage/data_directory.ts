@@ -138,7 +138,7 @@ export function openDataDirectory(settings: BootstrapSettings): NodeIdentity {
   return identity;
 }
 
-/** Of a directory that was opened. Throws CodedError `data_directory`. */
+/** Reads the identity of a data directory that has been opened. Throws CodedError `data_directory`. */
 export function currentIdentity(path: string): NodeIdentity {
   const identity = readIdentity(join(path, identityFile));
   if (identity === undefined) throw dataError(`${join(path, identityFile)} is missing`);

@@ -33,7 +33,7 @@ const keptBytesMax = 32 << 20;
 
 interface Entry<T> {
   readonly result: Promise<T>;
-  /** Of the query that computes it. */
+  /** The gaps of the query that computes the result. */
   readonly gaps: Gaps;
   /** The length of `written` when it began. */
   readonly writes: number;

@@ -32,12 +32,15 @@ export type Measure = 'rate' | 'value' | 'mean' | 'percentile' | 'series';
 export interface Change {
   readonly metric: string;
   readonly measure: Measure;
-  /** Of a percentile, such as 0.99. */
+  /** Set if the measure is a percentile, such as 0.99. */
   readonly quantile?: number;
   readonly score: number;
   /** The label values that account for the change. Empty if the whole metric changed. */
   readonly labels: Readonly<Record<string, readonly string[]>>;
-  /** Of the series with those labels: the median of the baseline, and the value in the range that is farthest from it. */
+  /**
+   * For the series with those labels, `before` is the median of the baseline, and `after` the value in the range that
+   * is farthest from it.
+   */
   readonly before: number;
   readonly after: number;
   /** Draws the measure for the series with those labels. */

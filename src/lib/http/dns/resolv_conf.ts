@@ -13,7 +13,7 @@ export interface ResolverConfig {
   readonly search: readonly string[];
   /** A name with at least this many dots is tried as it is before the search list. */
   readonly dotsMin: number;
-  /** Of one query to one server. */
+  /** The timeout of one query to one server. */
   readonly timeoutMs: number;
   /** Rounds over all servers. */
   readonly attempts: number;
@@ -77,7 +77,7 @@ export function candidateNames(name: string, { search, dotsMin }: ResolverConfig
   return name.split('.').length > dotsMin ? [asItIs, ...found] : [...found, asItIs];
 }
 
-/** Of a name with a dot at the end. */
+/** `name` must end with a dot. */
 export const isDomainName = (name: string): boolean =>
   name.length <= nameLengthMax && /^([^.]{1,63}\.)+$/.test(name);
 

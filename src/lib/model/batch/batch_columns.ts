@@ -48,7 +48,7 @@ export class BatchColumns {
     return this.#count;
   }
 
-  /** Of the samples so far; replaced when the columns grow. */
+  /** The values of the samples added so far. The array is replaced when the columns grow. */
   get values(): Float64Array {
     return this.#memory.values;
   }

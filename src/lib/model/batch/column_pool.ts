@@ -3,7 +3,7 @@
  * batches, not for each sender.
  */
 const sampleCountMin = 64;
-/** Of all columns that are kept; longer ones are rare and not worth it. */
+/** The pool keeps room for at most this many samples in all. Longer columns are too rare to be worth keeping. */
 const keptSamplesMax = 1 << 19;
 const keptColumnsMax = 64;
 /** After this many releases, columns that were not needed meanwhile are freed, because a burst leaves a surplus. */

@@ -51,7 +51,7 @@ export class ByteTable {
     return this.#size;
   }
 
-  /** Of all keys together. */
+  /** The total size of all keys. */
   get keyBytes(): number {
     return this.#arenaUsed;
   }
@@ -120,7 +120,8 @@ export class ByteTable {
     // The last eight may overlap those before.
     const last = length - 8;
     for (let i = 0; ; i = Math.min(i + 8, last)) {
-      // Of equal floats only zeros can have other bits, and unequal ones can have the same where they are no numbers.
+      // Compares eight bytes at a time as floats. The bits decide where floats mislead: 0 equals -0, and NaN does not
+      // equal itself.
       const float = arena.getFloat64(from + i, true);
       if (float !== body.getFloat64(at + i, true) || float === 0) {
         if (arena.getInt32(from + i, true) !== body.getInt32(at + i, true)) return -1;

@@ -65,7 +65,10 @@ export class HistogramColumn {
   readonly matrices: (HistogramMatrix | null)[];
   /** Where each sample's row begins in the cells of its matrix. */
   readonly offsets: number[];
-  /** Of `HistogramFlag`. From `sizeShift` on, the size of a compact row, once it has been counted. */
+  /**
+   * Each entry holds `HistogramFlag` bits. The bits from `sizeShift` on cache the size of a compact row, once it has
+   * been counted.
+   */
   readonly flags: number[];
   readonly #memory: RowMemory;
   /** 0 until they are counted. */

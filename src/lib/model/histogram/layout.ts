@@ -32,7 +32,7 @@ export class BucketLayout implements LayoutFields {
   readonly negativeCount: number;
   /** The cells of a row. */
   readonly width: number;
-  /** Of a histogram with all these buckets; see `sizeOfWords`. */
+  /** The number of samples that a histogram with all these buckets counts as; see `sizeOfWords`. */
   readonly size: number;
   #keys: readonly number[] | undefined;
   #isRegular: boolean | undefined;

@@ -135,7 +135,7 @@ export class PackedHistograms {
     return at + rowBytes;
   }
 
-  /** Of all samples, including floats. */
+  /** The number of samples, including floats. */
   get length(): number {
     return this.#places.length / placeFields;
   }

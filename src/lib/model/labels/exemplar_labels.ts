@@ -1,7 +1,7 @@
 /** What an exemplar's own labels may be (OpenMetrics 1.0, section Exemplars; Prometheus holds to it for every source). */
 import { DuplicateLabelError, Labels } from './labels.ts';
 
-/** Of all names and values together, in Unicode characters. */
+/** The maximum length of all names and values together, in Unicode characters. */
 const exemplarCharactersMax = 128;
 
 /** The labels given as name, value, name, value...; undefined when they are too long, or when a name comes twice. */

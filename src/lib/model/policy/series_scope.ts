@@ -23,7 +23,7 @@ export function scopeText(scope: SeriesScope): string {
     .join(' or ');
 }
 
-/** Of a regular expression in which every `|` is certain to be at the top level. */
+/** Splits a regular expression at `|`. Returns undefined unless every `|` is certain to be at the top level. */
 const alternativesOf = ({ type, value }: MatcherSpec): string[] | undefined =>
   type === MatchType.Regexp && !/[([\\]/.test(value) ? value.split('|') : undefined;
 

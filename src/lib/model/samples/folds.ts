@@ -40,7 +40,7 @@ export const Fold = {
   /** The smallest absolute value that is not a whole number; 0 if there is none. */
   LeastFraction: 8,
 
-  /** Of equal extremes, the value is that of the first (0 equals -0) and the time that of the last. */
+  /** If several samples share the extreme, its value comes from the first (0 equals -0) and its time from the last. */
   Min: 5,
   MinMs: 6,
   Max: 7,

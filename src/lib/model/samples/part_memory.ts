@@ -36,7 +36,7 @@ interface Block {
 /** Columns that lie one behind the other. */
 class Blocks {
   readonly #blocks: Block[] = [];
-  /** Of the blocks those that are in use, and how much of the last one. */
+  /** `#taken` counts the blocks that are in use, and `#used` is how much of the last one is filled. */
   #taken = 0;
   #used = 0;
 

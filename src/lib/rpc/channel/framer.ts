@@ -39,7 +39,7 @@ class Chunked {
   readonly type: number;
   readonly parts: Uint8Array[];
   onComplete: ((bytes: number) => void) | undefined;
-  /** Of an outgoing message: called when it has been sent or dropped, and its parts are not read any more. */
+  /** Called when an outgoing message has been sent or dropped, so that its parts are no longer read. */
   onGone: (() => void) | undefined;
   #part = 0;
   #offset = 0;

@@ -49,7 +49,7 @@ export interface ChannelRequest {
   readonly hasQuorum?: boolean;
   /** The sender's shard table was made without a quorum. */
   readonly isProvisional?: boolean;
-  /** Of replication under such a table: the receiver persists it before it responds. */
+  /** Set on replication requests under such a table. The receiver persists it before it responds. */
   readonly backdating?: Backdating | undefined;
   /** The number of the last deletion that the sender knows. A read waits until it is applied. */
   readonly lastDeletion?: number;

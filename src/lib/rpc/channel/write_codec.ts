@@ -13,7 +13,7 @@ export interface ShardBatch {
   readonly placedSince: number;
   /** The write will be acknowledged to a client as durable. */
   readonly isAcknowledged: boolean;
-  /** Of handed-off data: the number of the last deletion that was applied to it. Default 0. */
+  /** For handed-off data, the number of the last deletion that was applied to it. Default 0. */
   readonly lastDeletion?: number | undefined;
 }
 

@@ -48,7 +48,7 @@ export interface Address {
   readonly kind: string;
   readonly target: string;
   readonly virtual: boolean;
-  /** Of the placement that chose the node; 0 for an actor with a path. */
+  /** The version of the placement that chose the node; 0 for an actor with a path. */
   readonly version: number;
 }
 

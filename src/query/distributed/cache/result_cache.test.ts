@@ -21,7 +21,7 @@ class World {
   remembered = 0;
   samplesRead = 0;
   hasWarning = false;
-  /** Of steps before this time. */
+  /** A query gets this info if it has steps before `beforeMs`. */
   info = { beforeMs: 0, text: '' };
   lastInfos: readonly string[] = [];
 

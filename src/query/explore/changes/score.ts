@@ -64,7 +64,7 @@ function reachOf(
   { noise, peerVariation, knownSteps }: Context,
   change = 0,
 ): number {
-  // Of many columns, some have had a calm baseline by luck.
+  // Among many columns, some have had a calm baseline by chance.
   const likePeers = Math.min(peerGainMax * variation, peerVariation * Math.abs(median));
   const usual = Math.max(variation, likePeers);
   // A column that drifts, such as memory in use, will go farther than it has so far, the more so if it is young.
