@@ -41,7 +41,7 @@ function writeWhole(whole: number, bytes: Uint8Array, at: number): number {
   return end;
 }
 
-/** Of a value that is not whole. */
+/** The value must not be a whole number. */
 function writeThousandths(thousandths: number, bytes: Uint8Array, from: number): number {
   const whole = (thousandths / 1000) | 0;
   const at = writeWhole(whole, bytes, from);

@@ -80,7 +80,7 @@ export type AskingQuery = Partial<
 > & {
   /** It is known to be small, so its series need not be counted. */
   readonly isSmall?: boolean;
-  /** Of a read that is not a query, and so has no `limits`. */
+  /** The memory reservation of a read that is not a query, and so has no `limits`. */
   readonly reservation?: Reservation;
 };
 

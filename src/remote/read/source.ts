@@ -19,7 +19,7 @@ export interface Selection extends RemoteSelection {
   readonly charge?: (bytes: number) => void;
 }
 
-/** Of a response, before and after decompression. */
+/** The size limit of a response, both before and after decompression. */
 const responseBytesMax = 256 << 20;
 const errorLengthMax = 256;
 const headers = {

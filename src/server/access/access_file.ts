@@ -21,7 +21,7 @@ const emptyList = 'the list is empty; remove the field to allow everything';
 
 /** A role, over all series or over some. */
 export interface Grant {
-  /** Of the entry. Absent for the anonymous role. */
+  /** The name of the entry in the access file. Absent for the anonymous role. */
   readonly name?: string;
   readonly role: Role | undefined;
   readonly selectors?: SeriesScope | undefined;

@@ -7,7 +7,7 @@ import type { PendingLogin } from './oidc.ts';
 const cookiePrefix = 'torchring_login';
 const lifetimeMs = 10 * 60_000;
 const pageLengthMax = 2_000;
-/** Of all these cookies together. Proxies commonly refuse a header above 8 KiB. */
+/** The size limit of all login cookies together. Proxies commonly refuse a header above 8 KiB. */
 const cookieBytesMax = 6_500;
 
 /** `page` is the page of the UI to return to. */

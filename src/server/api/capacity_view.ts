@@ -44,7 +44,7 @@ export interface CapacityView {
   readonly nodeLoss: LossOutcome;
   /** Null without zones. */
   readonly zoneLoss: LossOutcome | null;
-  /** Of all replicas, in `days`. Null with too little history. */
+  /** The disk space that all replicas together are expected to take in `days`. Null with too little history. */
   readonly diskForecast: { readonly days: number; readonly bytes: number } | null;
   /** The shards that are too large for every node. */
   readonly oversizedShards: readonly number[];

@@ -17,7 +17,7 @@ export interface TakeoverView {
   /** Rules run in the last three. */
   readonly phase: 'importing' | 'waiting' | 'incomplete' | 'following' | 'done';
   readonly summary: string;
-  /** Of the history. */
+  /** How much of the history has been imported. */
   readonly percent: number | null;
   readonly secondsLeft: number | null;
   readonly takenOverAt: string | null;

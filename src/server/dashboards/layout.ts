@@ -21,7 +21,10 @@ export interface PlacedRow {
 }
 
 export const repeatsMax = 100;
-/** Of rows and panels together. Repeats multiply, and the browser creates even the panels that are out of sight. */
+/**
+ * A dashboard shows at most this many rows and panels together. Repeats multiply, and the browser creates even the
+ * panels that are out of sight.
+ */
 export const placedMax = 1_000;
 
 /** What is left of `placedMax`. Negative once something was left out. */

@@ -85,7 +85,7 @@ export class WebSettings {
     return Object.keys(users).length > 0 || tls?.clientAuth === 'RequireAndVerifyClientCert';
   }
 
-  /** Of the URLs of this node, and of others, whose web configuration is the same. Decided at start. */
+  /** The scheme of this node's URLs, and of the other nodes', which have the same web configuration. It is decided at start. */
   get scheme(): 'http' | 'https' {
     return this.#loaded.tls === undefined ? 'http' : 'https';
   }

@@ -104,7 +104,7 @@ export class Capacity {
     });
   }
 
-  /** Of this node's disk, by the forecast of `view`. */
+  /** The time until this node's disk is full, by the same forecast as `view`. */
   get diskSecondsUntilFull(): number | null {
     const { cluster, retention } = this.#deps;
     const reports = this.#currentStatus().forecastFrom;

@@ -23,7 +23,7 @@ export interface Path {
   readonly key: string;
   /** Whether it takes turns with the others at being probed without a reason. */
   readonly isInTurn: boolean;
-  /** Of real requests: the age of the oldest pending one, and the bytes carried so far. */
+  /** Describes the real requests on this path: the age of the oldest pending one, and the bytes carried so far. */
   readonly traffic?: { readonly waitingMs: number; readonly bytes: number } | undefined;
   probe(): Promise<unknown>;
 }

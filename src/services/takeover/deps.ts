@@ -33,7 +33,7 @@ export interface ImportDeps {
   readonly newThread: (use: Pick<ThreadSettings, 'isBulk'>) => Pick<ImportThread, 'run' | 'stop'>;
   /** Undefined until the node is configured. */
   readonly config: () => OwnConfig | undefined;
-  /** Of all nodes. Rejects if one does not respond. */
+  /** Lists the targets of all nodes. Rejects if a node does not respond. */
   readonly targets: () => Promise<readonly OwnTarget[]>;
   /** The nodes that could not deliver an alert. */
   readonly withoutAlertmanager: () => Promise<readonly string[]>;

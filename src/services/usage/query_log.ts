@@ -11,7 +11,7 @@ import type { QueryMetrics } from '../../query/serving/index.ts';
 
 /** Bytes that may wait for the disk; further lines are lost, and counted. */
 const waitingBytesMax = 16 * 1024 * 1024;
-/** Of a query that is not traced. */
+/** The span ID that is logged for a query that is not traced. */
 const noSpan = '0000000000000000';
 
 interface QueryLogDeps {

@@ -16,7 +16,7 @@ export interface MetricUseRecord {
 }
 
 export interface Uses {
-  /** Of all nodes. */
+  /** The use counts from all nodes. */
   readonly counts: readonly UseCount[];
   readonly rules: Iterable<MetricKey>;
   readonly dashboards: Iterable<MetricKey>;

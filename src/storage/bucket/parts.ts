@@ -10,7 +10,7 @@ export interface BucketSettings {
   readonly location: string;
   readonly s3: S3Options;
   readonly afterMs: number;
-  /** Of the node. */
+  /** The cache size of the whole node, which its workers divide. */
   readonly cacheBytes: number;
   readonly deleteDelayMs: number;
 }

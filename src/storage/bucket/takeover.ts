@@ -246,7 +246,7 @@ function commonSplits(table: BucketParts['view']['table'], manifests: readonly M
   return longest;
 }
 
-/** Of the versions of a block, the one that knows the most deletions is the last. */
+/** Orders the entries so that the last version of each block is the one that reflects the most deletions. */
 function entriesOf(
   { view }: BucketParts,
   state: BucketState,

@@ -16,7 +16,10 @@ export interface DocumentKind<Stored> {
   readonly space: DocumentSpace;
   /** For messages, such as "rule groups". */
   readonly plural: string;
-  /** Of one document as stored. At most 512 KiB, so that it fits into a Raft message beside other entries. */
+  /**
+   * The size limit of one stored document. It is at most 512 KiB, so that a document fits into a Raft message beside
+   * other entries.
+   */
   readonly bytesMax: number;
   readonly consumerLimits: { readonly entries: number; readonly bytes: number };
   keyOf(stored: Stored): string;

@@ -34,6 +34,6 @@ export interface IngestOutcome extends AppendOutcome {
   verdicts?: Uint8Array;
   /** An append that timed out may still read the batch, so its columns must not be reused. */
   isHeld?: true;
-  /** Of a forwarded write, which is not retried here: another attempt may succeed. */
+  /** Set for a forwarded write, which is not retried here, if another attempt may succeed. */
   needsRetry?: true;
 }

@@ -5,7 +5,7 @@
 import { type Clock, errorText } from '../../lib/base/index.ts';
 import { decodeStatuses, type FrameStatus, type ReplicaFrame } from './frames.ts';
 
-/** Of one message, but for its last frame. */
+/** A message takes no further frame once it has this size, so its last frame may exceed it. */
 const messageBytesMax = 4 << 20;
 /** Undelivered, for each link. Frames that writes wait for may take spare memory in addition. */
 const queueBytesMax = 32 << 20;
@@ -73,7 +73,7 @@ export class PeerLink {
     return this.#isClosed;
   }
 
-  /** Of frames that are not delivered yet. */
+  /** The size of the frames that have not been delivered yet. */
   get waitingBytes(): number {
     return this.#queueBytes;
   }

@@ -41,7 +41,7 @@ export interface WorkerCardinality {
 export const shardSizesCall: WorkerCall<void, ShardSize> = workerCall('shardSizes');
 /** `limit` applies to each list of each store. */
 export const cardinalityCall: WorkerCall<{ limit: number }, WorkerCardinality> = workerCall('cardinality');
-/** Of the shards that the worker owns. */
+/** Sums the blocks of the shards that the worker owns. */
 export const blockTotalsCall: WorkerCall<void, BlockTotal> = workerCall('blockTotals');
 export const retentionCall: WorkerCall<void, RetentionReport> = workerCall('retention');
 export const splitCall: WorkerCall<void, SplitStatus> = workerCall('split');

@@ -36,7 +36,7 @@ export interface PartialAggregate {
   readonly pairNotes: readonly PairNote[];
   /** The samples read and held for it. */
   readonly samples: SampleStats;
-  /** Of the reported labels, among the series read. May have repeats. */
+  /** The combinations of values that `reportedLabels` have among the series read. There may be duplicates. */
   readonly combinations: readonly Labels[];
 }
 

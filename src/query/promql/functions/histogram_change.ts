@@ -119,7 +119,7 @@ function baseline(
   return new RowBuilder().begin(BucketLayout.ofKeys({ schema, zeroThreshold: 0, customValues }, []), 0);
 }
 
-/** Of the histograms between the ends; the ends themselves are looked at by the caller. */
+/** Checks only the histograms between the first and the last. The caller checks those two. */
 function mixesSchemas(window: HistogramWindow, first: HistogramRow, last: HistogramRow): boolean {
   if (last.layout.usesCustomBuckets !== first.layout.usesCustomBuckets) return false;
   for (let i = window.from + 1; i < window.to - 1; i++) {

@@ -95,7 +95,7 @@ export interface TakeoverState {
   /** A server is Prometheus 2, which stores `le="1"` where the cluster stores `le="1.0"`. */
   readonly isVersion2?: boolean | undefined;
   readonly report: Report;
-  /** Of the source with the oldest samples. No later attempt imports them, so it outlasts this one. */
+  /** The skipped history of the source with the oldest samples. No later attempt imports it, so this field outlasts the attempt. */
   readonly skipped?: Skipped | undefined;
   /** Describes the first series that the cluster could not store. */
   readonly damage?: string | undefined;

@@ -31,7 +31,7 @@ export interface Request extends TimeRange {
   readonly epoch: number;
   /** Names a read of series, so that each page continues where the last one ended. */
   readonly read: number;
-  /** Of a read, only in its first request. */
+  /** The groups to read. Only the first request of a read lists them. */
   readonly groups: readonly number[];
 }
 
