@@ -44,7 +44,7 @@ export class ClusterView {
   readonly #avoided = new Map<string, Timer>();
   #state: ClusterState;
   #deletions = new KnownDeletions();
-  /** Of this worker's writes, which the state may not include yet. */
+  /** The backdating of this worker's own writes, which the cluster state may not include yet. */
   #backdating: Backdating | undefined;
   #assignment: Assignment;
   /** The assignment for small queries, computed on first use. */

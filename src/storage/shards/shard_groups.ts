@@ -24,7 +24,7 @@ interface Remembered extends Grouped {
  * cache.
  */
 const seriesOfGroup = 256;
-/** Of a longer time range fewer series are read at a time. */
+/** A query over a longer time range than this reads fewer series at a time. */
 const spanOfGroupMs = 3 * 3_600_000;
 /** Series have so few samples in this time that starting a batch would cost more than reading it. */
 const shortSpanMs = 20 * 60_000;

@@ -8,7 +8,7 @@ export interface SeriesQuery {
   /** Both inclusive. */
   readonly fromMs: number;
   readonly toMs: number;
-  /** Of series: also those with a downsampled point next to the range, which a selection returns too. */
+  /** A series lookup also returns the series with a downsampled point next to the range, as a selection does. */
   readonly takesNeighbours?: boolean | undefined;
   /** A result in label order. Series that it does not admit may be left out. */
   readonly page?: Pick<SortedPage<Labels>, 'admits' | 'isPast'> | undefined;

@@ -279,7 +279,7 @@ export function encodeIntegers(integers: Float64Array, plan: Plan, out: ByteWrit
   encodeLanes(column, count, width, out);
 }
 
-/** Of `encodeShortCounter`. */
+/** Scratch space for `encodeShortCounter`. */
 const steps = new Int32Array(32);
 
 /**

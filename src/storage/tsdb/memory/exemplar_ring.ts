@@ -143,7 +143,7 @@ export class ExemplarRing {
     return response.sort((a, b) => a.labels.compare(b.labels));
   }
 
-  /** Of what there is, the last that fit are kept. */
+  /** Keeps the newest exemplars that fit. */
   resize(entriesMax: number): void {
     if (entriesMax === this.#entriesMax) return;
     const inOrder = this.#inOrder();

@@ -32,9 +32,9 @@ const writer = new ByteWriter(4096);
 const chunkWriter = new ByteWriter(4096);
 const cellScratch = new Scratch();
 const scratchRead: HistogramRead = { arena: { take: (length) => cellScratch.bounded(length) } };
-/** Of the chunk or the tail at hand. */
+/** Scratch space for the timestamps of the chunk or tail that is being processed. */
 const ownTimes = new Float64Array(chunkSamples + 1);
-/** Of the tail at hand. */
+/** Scratch space for the layouts and row offsets of the tail that is being processed. */
 const tailLayouts: BucketLayout[] = [];
 const tailRowsAt = new Uint32Array(chunkSamples + 1);
 

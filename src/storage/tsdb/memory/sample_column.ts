@@ -136,7 +136,7 @@ export class SampleColumn {
     if (histograms !== undefined) this.histograms = HistogramColumn.pick(histograms, order);
   }
 
-  /** Of the samples at one time, in order by epoch, keeps the last. */
+  /** Keeps the sample with the highest epoch at each timestamp. Samples with equal timestamps must be sorted by epoch. */
   keepHighest(): void {
     this.keep((k) => k + 1 === this.count || this.times[k] !== this.times[k + 1]);
   }

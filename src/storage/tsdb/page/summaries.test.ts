@@ -47,7 +47,7 @@ test('summaries of any values come back exactly', async () => {
 test('a stored page of version 4 is read', () => {
   const hex = readFileSync(new URL('../testdata/page-v4.hex', import.meta.url), 'utf8');
   const summaries = summariesOf(Buffer.from(hex.trim(), 'hex'));
-  // Of the samples 1.5, 2.5, 4, 0.25, 1, 3, 3.5, a minute apart.
+  // The page summarizes the samples 1.5, 2.5, 4, 0.25, 1, 3 and 3.5, which are a minute apart.
   const rows = [0, 1, 2].map((point) =>
     Object.values(Summary).map((field) => summaryAt(summaries, point, field)),
   );

@@ -54,7 +54,7 @@ const reclaimDelayMs = 3_000;
 const reclaimedShare = 0.1;
 
 export interface SegmentedDeps {
-  /** Of the disk. */
+  /** Returns the free space on the disk. */
   readonly freeBytes?: (() => Promise<number>) | undefined;
   readonly openEngine: OpenEngine;
   readonly clock: Clock;
@@ -397,7 +397,7 @@ export class SegmentedEngine implements StoreEngine {
     this.#deps.log.warn(fields, 'Failed to delete an old WAL segment; retrying later');
   }
 
-  /** Of the main database only. */
+  /** Counts only the main database, not the segments. */
   approximateSize(range: KeyRange): Promise<number> {
     return this.#main.approximateSize(range);
   }

@@ -171,7 +171,7 @@ export interface ShardStore {
   barrier(): Promise<void>;
   readonly syncSource: SyncSource;
   readonly syncTarget: SyncTarget;
-  /** Of the WAL's last record, 0 when there was none. */
+  /** The sequence number of the WAL's last record, or 0 if there was none. */
   readonly lastSequence: number;
   /**
    * Series sorted by labels, samples with fromMs <= t <= toMs; series without samples in range are left out.
@@ -197,7 +197,7 @@ export interface ShardStore {
   keptFromMs(labels: Labels): number;
   /** For `findLabels`. */
   readonly labelSource: LabelSource;
-  /** Of the series that pass any of the matcher sets, in the range. */
+  /** Returns the exemplars in the range whose series match any of the matcher sets. */
   exemplars(anyOf: readonly (readonly Matcher[])[], fromMs: number, toMs: number): ExemplarSeries[];
   /** The latest metadata, by metric name. */
   metadata(): ReadonlyMap<string, BatchMetadata>;

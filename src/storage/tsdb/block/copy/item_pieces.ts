@@ -10,7 +10,7 @@ import type { BlockItem, BlockSink, WrittenBlock } from '../stored/contents.ts';
 import type { Assembler } from './block_intake.ts';
 import { itemsOf } from './block_items.ts';
 
-/** Of a piece, but for its last page. */
+/** A piece ends once it has this size, so its last page may exceed it. */
 const pieceBytesMax = 256 * 1024;
 
 export async function* piecesOf(block: Block): AsyncGenerator<Uint8Array> {

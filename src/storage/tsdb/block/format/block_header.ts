@@ -40,7 +40,7 @@ export interface BlockHeader {
   /** Without the header. */
   readonly indexBytes: number;
   readonly sections: Readonly<Record<ChunkSection, SectionDirectory>>;
-  /** Of all chunks of the index, which have one of each page; 0 in blocks that were written before there was any. */
+  /** The checksum of all index chunks, which in turn hold a checksum of each page. It is 0 in blocks that predate it. */
   readonly checksum: number;
   /** The coarsest of its summaries; absent if no series is downsampled. */
   readonly resolutionMs?: number;

@@ -74,7 +74,7 @@ export class PostingsChunk {
 export class SeriesChunk {
   readonly #payload: Uint8Array;
   readonly #startMs: number;
-  /** Of each entry's length. */
+  /** The offset of each entry, which begins with its length. */
   readonly #offsets: number[] = [];
 
   constructor(payload: Uint8Array, startMs: number) {

@@ -25,7 +25,7 @@ export abstract class BlockReads {
   readonly #deps: BlockSetDeps;
   /** The blocks of each streaming read. Their tombstones stay, even if compaction has replaced them. */
   protected readonly streamed: Set<readonly Block[]> = new Set();
-  /** Of the blocks that were read last. */
+  /** The findings for the blocks that were read last. */
   #lastRead = SharedFindings.none;
 
   protected constructor(shard: number, deps: BlockSetDeps) {
@@ -42,7 +42,7 @@ export abstract class BlockReads {
     return this.bucket.joinedWith(this.local);
   }
 
-  /** Of local blocks and those in the bucket. */
+  /** The tombstones of both the local blocks and those in the bucket. */
   get tombstones(): readonly Tombstone[] {
     const { tombstones } = this.bucket;
     return tombstones.length === 0 ? this.deletions : [...this.deletions, ...tombstones];

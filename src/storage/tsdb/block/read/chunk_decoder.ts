@@ -22,7 +22,7 @@ interface Span {
   readonly end: number;
   /** Those in `[begin, end)`. */
   readonly times: Float64Array;
-  /** Of those, the ones in the sampled ranges. Computed at the first use. */
+  /** The subset of `times` that lies in the sampled ranges. It is computed on first use. */
   sampled?: { readonly places: Uint32Array; readonly times: Float64Array };
 }
 

@@ -116,8 +116,9 @@ export async function listLabels(
 }
 
 /**
- * Of blocks that lie inside the range and have no deletions. Their texts are cached as one list, which serves a moving range
- * until a block crosses its edge. The list is sorted, so that sorting the result only has to merge the shards.
+ * Adds the labels of blocks that lie inside the range and have no deletions. They are cached as one list, which serves
+ * a moving range until a block crosses its edge. The list is sorted, so that sorting the result only has to merge the
+ * shards.
  */
 async function addInside(name: string | undefined, listing: Listing, found: FoundLabels): Promise<void> {
   const { blocks, matchers, pace } = listing;

@@ -25,7 +25,7 @@ export interface SeriesPart {
   readonly startTimes?: Float64Array | undefined;
   /** Absent where no point is downsampled. */
   readonly summaries?: Float64Array | undefined;
-  /** Of the block, or what stands for one. */
+  /** The precedence of the block that the samples come from, or of the source that stands in for a block. */
   readonly from: Precedence;
   /** The epoch of each sample; absent where it is that of the block. */
   readonly epochs?: Float64Array | undefined;

@@ -17,7 +17,7 @@ export class SharedFindings {
     this.#prefix = `+${blocks.map(({ source }) => source.id).join()}:`;
   }
 
-  /** Of those of `blocks` that overlap the range. Most queries read the same ones as the query before. */
+  /** Returns the findings for the `blocks` that overlap the range. Most queries read the same blocks as the previous one. */
   within(blocks: readonly Block[], fromMs: number, toMs: number): SharedFindings {
     let same = 0;
     for (let i = 0; i < blocks.length && same >= 0; i++) {

@@ -25,7 +25,7 @@ export interface FileCatalog {
   /** Blocks of which neither the entry nor the file's trailer can be read. */
   readonly damaged: readonly (BlockId & { readonly names: readonly string[] })[];
   readonly leftovers: Leftovers;
-  /** Of every entry and file. */
+  /** The IDs of all blocks that have an entry or a file. */
   readonly ids: readonly BlockId[];
 }
 

@@ -19,7 +19,7 @@ const everything = [Number.NEGATIVE_INFINITY, Number.POSITIVE_INFINITY] as const
 const all = [Matcher.create(MatchType.Equal, '__name__', 'up')];
 const writesMax = 14;
 
-/** Of a hexadecimal key. */
+/** `key` is hexadecimal. */
 const isRecord = (key: string): boolean => key.slice(4, 6) === '4c';
 
 class Scene {

@@ -54,7 +54,7 @@ export class ShardScan {
     return this.#history.stage;
   }
 
-  /** Of the blocks that overlap the range. */
+  /** Returns the headers of the blocks that overlap the range. */
   headers({ fromMs, toMs }: TimeRange): Promise<BlockHeader[]> {
     return this.#blocks.reading(fromMs, toMs, async ({ blocks }) => blocks.map(({ header }) => header));
   }

@@ -27,7 +27,10 @@ interface Deps {
 export class Replays {
   readonly #deps: Deps;
   readonly #entrance: Entrance;
-  /** Of the shards that are being opened together: the buffers to reuse, and those that are still in the head. */
+  /**
+   * Shards that open together reuse the buffers in `#lots`. `#unflushed` lists those whose replayed samples are still
+   * in the head.
+   */
   #lots: ReplayLot[] = [];
   #unflushed: Replayed[] = [];
   #hasReplayed = false;
@@ -36,7 +39,8 @@ export class Replays {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    // The first replay shows how large a shard is. Several run at once only while what has been replayed fits twice more.
+    // The first replay runs alone, because the size of a shard is not known yet. Later ones run in parallel only while
+    // the spare memory is more than twice the memory in use.
     const size = (): number =>
       this.#hasReplayed && reclaimRoomFor('spare', deps.memory) > 2 * deps.memory.usedBytes ? replaysMax : 1;
     this.#entrance = new Entrance({

@@ -120,7 +120,7 @@ export interface StoreDirectory {
   /** Memory that stays resident after shards were deleted, and that new series use first. */
   readonly vacatedBytes: number;
   readonly blockCache: Pick<ByteCache, 'clear'>;
-  /** Of what these shards have in memory; undefined: of everything, which is cheaper. */
+  /** Returns the cardinality statistics of these shards' heads. Undefined selects all shards, which is cheaper. */
   cardinality(shards: readonly number[] | undefined, topMax: number): Promise<Cardinality>;
   eachActiveSeries(request: ActiveSeriesRequest): Promise<void>;
   /** Reads the store from the disk and resolves with the damage, if there is any. Requires `integrity`. */

@@ -34,7 +34,7 @@ export interface StoreOptions extends Partial<StoreSettings> {
   readonly openEngine?: OpenEngine;
   /** Without it, damaged data is left in place and only kept out of results. */
   readonly integrity?: StoreIntegrity;
-  /** Of pages and indexes that were read lately. */
+  /** The size of the cache of recently read pages and indexes. */
   readonly cacheBytes?: number;
   /**
    * A shard writes a head snapshot only once this many samples are not covered by one. If set, it applies
