@@ -40,7 +40,7 @@ test('a difference that relabellings give as well is noise', () => {
 });
 
 test('the noise is what 95 % of all relabellings stay within', () => {
-  // Of the 20 ways to deal 1 to 6, the medians differ by 1 in 12, by 2 in 4 and by 3 in 4.
+  // There are 20 ways to split 1 to 6 into two triples. Their medians differ by 1 in 12 of them, by 2 in 4, and by 3 in 4.
   assert.equal(compare([1, 3, 5], [2, 4, 6]).noise, 3 / 4);
 });
 

@@ -16,7 +16,7 @@ const namesMax = 3;
 /** Another value of these makes another metric or alert. */
 const identities = ['__name__', 'alertname'];
 
-/** Of the label sets that only one side has, those that have a counterpart on the other. */
+/** Pairs the label sets that only one side has with their counterparts on the other side. */
 export function counterpartsOf(sides: Pair<readonly Labels[]>): Counterparts[] {
   const keys = sides.map((all) => new Set(all.map((labels) => labels.key())));
   const onlyOn = (side: 0 | 1): Labels[] =>

@@ -64,9 +64,9 @@ interface Item {
   readonly state: string;
   /** Only shown. */
   readonly remark: string;
-  /** Of a target or an alert. */
+  /** Only targets and alerts have labels. */
   readonly labels?: Labels;
-  /** Of a rule. */
+  /** Only rules have a group. */
   readonly group?: string;
 }
 type Items = Map<string, Item>;

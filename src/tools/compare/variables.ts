@@ -99,7 +99,7 @@ export async function fillDashboard(
       for (const target of panel.targets) {
         const { expr, minInterval, filters } = target;
         await resolver.resolve([...referencesIn(`${expr} ${minInterval}`), ...filters]);
-        // Of a repeated panel, only the first copy is compared.
+        // Only the first copy of a repeated panel is compared.
         const firsts = [...row.repeats, panel.repeat].flatMap((name) =>
           repeatValues(resolver.values.get(name))
             .slice(0, 1)

@@ -48,7 +48,7 @@ export interface LoadCommand {
   readonly stepMs: number;
   readonly customBuckets: boolean;
   readonly series: SeriesLine[];
-  /** Of the series that the next line describes: how far from its time each sample starts, NaN where unknown. */
+  /** How far from its timestamp each sample of the next line's series starts; NaN where that is unknown. */
   startOffsets: readonly number[] | undefined;
 }
 

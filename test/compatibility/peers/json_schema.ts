@@ -16,7 +16,7 @@ export interface Schema {
   readonly required?: readonly string[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly additionalProperties?: Schema | boolean;
-  /** Of a response in OpenAPI 2. */
+  /** In OpenAPI 2, a response has its schema in this field. */
   readonly schema?: Schema;
 }
 

@@ -112,7 +112,7 @@ async function namesOf({ url, job, times }: JobView, scrapes: number): Promise<s
   return (data as string[]).filter((name) => name !== 'scrape_duration_seconds');
 }
 
-/** Of every series of the job one number over its first scrapes. */
+/** Applies `fn` to the first scrapes of every series of the job, which gives one number for each series. */
 async function totalsOf(view: JobView, fn: string, scrapes: number): Promise<Map<string, number>> {
   const [start = 0, end = 0] = [view.times[0], view.times[scrapes - 1]];
   const totals = new Map<string, number>();

@@ -28,7 +28,7 @@ function shuffled(count: number): string {
   return at.map((i) => `shuffled{i="${i}"} ${count}\n`).join('');
 }
 
-/** Of a thousand series another tenth is gone at each scrape, and nearly all are at some. */
+/** Each scrape lacks a different tenth of a thousand series, and every 20th scrape lacks all but one. */
 function flapping(count: number): string {
   const isThere = (i: number): boolean => (count % 20 === 0 ? i === 0 : i % 10 !== count % 10);
   const lines = Array.from({ length: 1000 }, (_, i) => (isThere(i) ? `flapping{i="${i}"} ${count}\n` : ''));

@@ -79,7 +79,7 @@ for (const windowMinutes of [0, 30]) {
       const timeMs = Math.round((presentMs + fromMs + random.below(toMs - fromMs)) / 15_000) * 15_000;
       const builder = new WriteBatchBuilder();
       const name = `verdict_${random.below(4)}`;
-      // Of two out-of-order values for one timestamp, Prometheus serves either; Torchring always serves the first.
+      // Given two out-of-order values for one timestamp, Prometheus serves either; Torchring always serves the first.
       const value = windowMinutes > 0 ? (timeMs / 15_000) % 7 : random.below(2);
       builder.add(Labels.fromRecord({ __name__: name, job: 'verdicts' }), timeMs, value);
       const body = encodeRemoteWrite(builder.finish());

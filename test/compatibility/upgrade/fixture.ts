@@ -151,7 +151,7 @@ export async function gapsOf(node: TestNode): Promise<GapView[]> {
   return ((await (await node.get('/api/v1/cluster/gaps')).json()) as { data: GapView[] }).data;
 }
 
-/** Of shard 0 on a stopped node. It reads a copy, because opening a store changes its files. */
+/** Checks shard 0 of a stopped node. It reads a copy, because opening a store changes its files. */
 export async function hasHeadSnapshot({ data }: TestNode): Promise<boolean> {
   const copy = `${data}-inspected`;
   cpSync(join(data, 'store-0'), copy, { recursive: true });

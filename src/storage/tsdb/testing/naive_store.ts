@@ -402,7 +402,7 @@ export class NaiveShard {
     return { low: Math.min(...known), high: Math.max(...known) };
   }
 
-  /** Of what is in memory for certain. */
+  /** Returns the newest timestamp that is certain to be in memory. */
   #newestInMemory(): number {
     let newest = Number.NEGATIVE_INFINITY;
     this.#forEachPlace((_, t, { optional }) => {

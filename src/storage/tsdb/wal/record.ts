@@ -60,7 +60,7 @@ export interface SampleParts {
   /** Milliseconds; safe integers. */
   readonly times: Float64Array;
   readonly values: Float64Array;
-  /** Of exactly `count` samples. */
+  /** If present, it must have exactly `count` samples. */
   readonly histograms?: PackedHistograms | undefined;
   /** 0 where unknown. */
   readonly startTimes?: Float64Array | undefined;

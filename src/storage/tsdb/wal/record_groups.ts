@@ -59,7 +59,7 @@ export class RecordGroups {
     if (newestMs > last.newestMs) last.newestMs = newestMs;
   }
 
-  /** Of the groups that begin at or before the sequence. */
+  /** Returns the size of the groups that begin at or before `sequence`. */
   bytesThrough(sequence: number): number {
     return this.#blocks.reduce(
       (sum, { firstSequence, bytes }) => (firstSequence <= sequence ? sum + bytes : sum),

@@ -88,7 +88,7 @@ export interface DeletionRecord extends Deletion {
 export interface HeadPartRecord {
   readonly kind: 'headPart';
   readonly part: HeadPart;
-  /** Of the part's series, in their order. */
+  /** The IDs of the part's series, in the same order. */
   readonly ids: readonly number[];
   readonly highestId: number;
   readonly newestMs: number;

@@ -168,7 +168,7 @@ export class ShardWal {
     return this.#lastSequence;
   }
 
-  /** Of the oldest record; Infinity if there is none. */
+  /** The sequence number of the oldest record; Infinity if there is none. */
   get firstSequence(): number {
     return this.#blocks.firstFrom(0)?.sequence ?? Number.POSITIVE_INFINITY;
   }

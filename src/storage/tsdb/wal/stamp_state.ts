@@ -16,7 +16,7 @@ const spanKinds = ['stamped', 'implied', 'unknown', 'empty'] as const;
 export interface Span {
   readonly sequence: number;
   readonly kind: (typeof spanKinds)[number];
-  /** Of the kinds `stamped` and `implied`. */
+  /** Only spans of the kinds `stamped` and `implied` have a meaningful stamp. */
   readonly stamp: Stamp;
   /** The shard's last deletion when these records were written. */
   readonly lastDeletion: number;

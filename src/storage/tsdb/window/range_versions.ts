@@ -8,7 +8,7 @@ import type { ShardParts } from '../shard/read/shard_queries.ts';
 export interface RangeVersion {
   readonly fromMs: number;
   readonly endMs: number;
-  /** Of appends and deletions. */
+  /** The sequence number of the last change, which is an append or a deletion. */
   readonly sequence: number;
   readonly blocks: readonly BlockHeader[];
   /** The head's floor, limited to the range. Above it, the head wins conflicts with blocks. */

@@ -26,7 +26,7 @@ export interface Edge {
   readonly rows: Uint32Array;
   /** By series; equal columns are shared. */
   readonly times: readonly Float64Array[];
-  /** Of one series after the other. */
+  /** The values of all series, one series after the other. */
   readonly values: Float64Array;
   /** By series, up to the last one that has any. */
   readonly histograms: readonly (HistogramColumn | undefined)[];

@@ -111,7 +111,7 @@ export class World {
   hiddenPath: string | undefined;
   /** A proxy in front of the first replica. */
   source = '';
-  /** Of the application, the pager and the `remote_write` receiver. */
+  /** The application, the pager and the `remote_write` receiver share this address. */
   address = '';
   reference: Server | undefined;
   readonly #context: Cleanup;

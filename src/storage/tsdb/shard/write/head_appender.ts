@@ -93,7 +93,7 @@ export class HeadAppender {
   readonly #exemplars: ExemplarRing;
   readonly #reserve: SeriesReserve | undefined;
   readonly #quotas: SeriesQuotas | undefined;
-  /** Of the first new series of the batch at hand that was refused. */
+  /** The reason why the first refused new series of the current batch was refused. */
   #refusal: Refusal | undefined;
   #overLimit: RefusedSeries | undefined;
   #ids = new Uint32Array(1024);

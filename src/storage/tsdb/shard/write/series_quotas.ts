@@ -37,7 +37,7 @@ export type Census = (matchers: readonly Matcher[], visit: (labels: Labels) => v
 
 /** Demand is remembered for this long, which outlasts any usual scrape interval. */
 const wantedMs = 5 * 60_000;
-/** Of a batch, to name the cause of its refusals. */
+/** A batch records at most this many sources, to name the cause of its refusals. */
 const sourcesMax = 32;
 const largestMax = 3;
 
@@ -47,7 +47,7 @@ interface Limit extends SeriesLimit {
   readonly matchers: readonly Matcher[];
 }
 
-/** Of entries that differ in `max_series` only, the lowest is the one that matters. */
+/** If several limits differ only in `max_series`, the lowest one applies. */
 function compileLimits(limits: readonly SeriesLimit[]): Limit[] {
   const byId = new Map<string, Limit>();
   for (const limit of limits.toSorted((a, b) => b.maxSeries - a.maxSeries)) {

@@ -29,7 +29,7 @@ export interface AppendOutcome {
   limited: number;
   /** Exemplars that are out of order, too long, or of a series that is not there. */
   exemplarsRefused: number;
-  /** Of these, how many are out of order. */
+  /** How many of the refused exemplars are out of order. */
   exemplarsOutOfOrder: number;
   firstError?: string;
   /** A SampleVerdict per sample of the batch; absent when all of them are `ok`. */
