@@ -31,7 +31,7 @@ export class Child {
     this.#logFile = logFile;
   }
 
-  /** Of the latest start. */
+  /** The process ID from the latest start. */
   get pid(): number {
     const pid = this.#process?.pid;
     if (pid === undefined) throw new Error(`${this.name} has not started`);

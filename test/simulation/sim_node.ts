@@ -34,7 +34,7 @@ interface Life {
 
 /** Host 0 is n1; a node there with a new disk is n1.2. */
 export const addressOf = (host: number): string => `n${host + 1}:7946`;
-/** Of an id or an address. */
+/** `name` is a node ID or an address. */
 const hostOf = (name: string): number => Number.parseInt(name.slice(1), 10) - 1;
 
 /** All nodes apply the same bytes. */
@@ -65,7 +65,7 @@ export class SimNode {
   #membersVersion = 0;
   /** Lives so far: what one of them was writing never lands in the disk of the next but one. */
   #lives = 0;
-  /** Of every write, in place of the options' while the disk is slow. */
+  /** While the disk is slow, this replaces `persistMaxMs` as the longest time that a write takes. */
   slowDiskMs: number | undefined;
 
   constructor(host: number, seeds: readonly string[], world: SimNodeWorld, forgetful: boolean) {

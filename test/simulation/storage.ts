@@ -15,7 +15,7 @@ export interface StorageSimulation {
   readonly runs: number;
   /** The first group's seed; each group has the next. */
   readonly firstSeed: number;
-  /** Of a failure that is to be run alone, as it was printed. */
+  /** The printed path of a failure, to run that case alone. */
   readonly path?: string | undefined;
   readonly print: (line: string) => void;
 }

@@ -61,7 +61,7 @@ interface Matrix {
   readonly warnings?: readonly string[];
 }
 
-/** Of the hour before `atMs`. Rejects when the result has a warning. */
+/** Returns the samples of the hour before `atMs`. Rejects if the result has a warning. */
 export async function rawSamples(
   url: string,
   selector: string,

@@ -1,4 +1,4 @@
-/** Of 2,000 targets, one zone and one other target are down. With SCREENSHOTS=DIR, each step leaves a picture there. */
+/** One zone and one other target are down, among 2,000 targets. With SCREENSHOTS=DIR, each step leaves a picture there. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';

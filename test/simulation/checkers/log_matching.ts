@@ -10,7 +10,7 @@ interface Known {
   readonly previousTerm: number;
 }
 
-/** Of one index and term, as a number. */
+/** Packs an entry's index and term into one number. */
 export const placeOf = ({ index, term }: Pick<Entry, 'index' | 'term'>): number => term * 2 ** 30 + index;
 
 export function logMatching(): Checker {

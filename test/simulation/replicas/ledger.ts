@@ -8,7 +8,7 @@ import type { AloneTime } from './settlement.ts';
 /** By shard. */
 export interface Store {
   readonly has: bigint[];
-  /** Of shards whose table may not tell yet what is here. */
+  /** Set for each shard in which this node may have writes that the table does not reflect yet. */
   readonly alone: (AloneTime | undefined)[];
 }
 
@@ -16,7 +16,7 @@ export class Ledger {
   readonly #shards: number;
   readonly #stores = new Map<string, Store>();
   readonly #acknowledged: bigint[];
-  /** Of those, the writes acknowledged with a quorum. */
+  /** The subset of `#acknowledged` that was acknowledged with a quorum. */
   readonly #known: bigint[];
   #agingVersion = 0;
   #lastingVersion = 0;
@@ -32,7 +32,7 @@ export class Ledger {
     this.#writes = this.#acknowledged.map(() => 0);
   }
 
-  /** Of the newest table. */
+  /** The version of the newest table. */
   get version(): number {
     return this.#newest?.version ?? 0;
   }

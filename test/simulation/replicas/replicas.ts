@@ -43,7 +43,7 @@ interface Life {
   frozenSinceMs: number | undefined;
   /** Since when the table has known of all data that the node has. */
   declaredSinceMs: number | undefined;
-  /** Of the newest table when it began. */
+  /** The version of the newest table when the node started. */
   readonly version: number;
   isFirstTable: boolean;
   provisional: { readonly key: string; readonly table: ShardTable } | undefined;

@@ -5,7 +5,7 @@ import type { ShardEntry } from '../../../src/cluster/index.ts';
 export interface AloneTime {
   /** The nodes that have everything stored meanwhile, this one included: those in sync in every provisional table. */
   readonly sharers: readonly string[];
-  /** Of the committed table that was the last to be gone by before. */
+  /** The version of the last committed table that the node followed before this time. */
   readonly version: number;
 }
 

@@ -50,7 +50,7 @@ export interface KillOptions {
 
 export interface KillResult {
   readonly acknowledgedSamples: number;
-  /** Of which kills hit a process that had acknowledged something. */
+  /** The number of kills that hit a process that had acknowledged something. */
   readonly killedWhileWriting: number;
   /** Blocks that were there when a store was opened again, over all rounds. */
   readonly blocksSeen: number;

@@ -62,7 +62,7 @@ function SaveForm({ panels, original, onChange }: Props) {
   const [place, setPlace] = useState<Place>({ folder: entry?.folder, tenant: entry?.stored?.tenant });
   // The same for every attempt, so that a retry after a lost response makes no second dashboard.
   const [newUid] = useState(randomUid);
-  // Of the version that the panels came from, which after a reload of the page may be older than `original`.
+  // The ETag of the version that the panels came from, which after a reload of the page may be older than `original`.
   const [etag] = useParam('etag');
   const [refresh] = useParam('refresh');
   const obstacle = useSaveObstacle();

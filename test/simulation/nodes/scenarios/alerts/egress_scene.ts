@@ -20,7 +20,7 @@ interface Received {
   readonly key?: string | undefined;
   readonly bytes: number;
   readonly path?: string;
-  /** Of a notification. */
+  /** The status in a notification's body. */
   readonly status?: string | undefined;
   readonly body?: string | undefined;
 }

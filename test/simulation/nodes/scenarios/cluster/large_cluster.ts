@@ -15,7 +15,7 @@ export interface LargeCluster {
   readonly rules: number;
 }
 
-/** Of one node; messages and bytes are per minute. */
+/** The traffic of one node. Messages and bytes are per minute. */
 export interface NodeTraffic extends Sent {
   readonly kinds: ReadonlyMap<TrafficKind, Sent>;
   readonly connections: number;

@@ -111,7 +111,7 @@ export interface Day {
   readonly copies: number;
   readonly jobs: readonly Job[];
   readonly groups: readonly Group[];
-  /** Of the receiver `failing`. */
+  /** The outages of the receiver `failing`. */
   readonly receiverOutages: readonly ReceiverOutage[];
   readonly events: readonly NodeEvent[];
 }

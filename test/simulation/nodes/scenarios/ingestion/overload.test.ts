@@ -142,7 +142,7 @@ test('writes that cost ten times what their size suggests still finish in time',
   });
 });
 
-// Of two nodes, only the follower's responses show that it works. From three on, its health reports do too.
+// With two nodes, only the follower's responses show that it works. With three or more, its health reports do too.
 for (const [nodes, busyMs] of [
   [2, 800],
   [3, 1_500],
