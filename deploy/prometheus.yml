@@ -4,7 +4,6 @@ global:
   evaluation_interval: 15s
 
 rule_files:
-  - deploy/rules/torchring.yml
   # Alerts for machines that run a node exporter.
   # - deploy/rules/hosts.yml
 

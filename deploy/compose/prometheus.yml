@@ -4,7 +4,6 @@ global:
   evaluation_interval: 5s
 
 rule_files:
-  - ../rules/torchring.yml
   - rules/*.yml
   - rules/*.yaml
   # A link to ../rules/watchdog.yml while TORCHRING_HEARTBEAT_URL is set.

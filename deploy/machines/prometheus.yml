@@ -3,9 +3,6 @@ global:
   scrape_interval: 15s
   evaluation_interval: 15s
 
-rule_files:
-  - ../rules/torchring.yml
-
 scrape_configs:
   # Any node lists all members, so a new machine needs no change here.
   - job_name: torchring

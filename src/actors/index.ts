@@ -63,6 +63,14 @@ export {
 export { controlName, workerName } from './worker/names.ts';
 export { PeerRequests } from './worker/peer_requests.ts';
 export {
+  handleReadingsCall,
+  type Reading,
+  readingsCall,
+  ThreadReadings,
+  type Trend,
+  type WatchedMetric,
+} from './worker/readings.ts';
+export {
   entryTimeCall,
   federateCall,
   handleRemoteCalls,

@@ -1,6 +1,7 @@
 import { teamHosts } from '../../alerts/alertmanager/index.ts';
 import { parseGoDuration } from '../../lib/config/index.ts';
 import { parseDuration } from '../../lib/model/index.ts';
+import { builtinAlerts } from '../../services/status/index.ts';
 import { parseSwitch, wholeNumber } from './flag_parsers.ts';
 import type { FlagsOf } from './flag_spec.ts';
 
@@ -21,6 +22,7 @@ export interface AlertingFlags {
   readonly alertsPerNameMax: number;
   readonly dataRetentionMs: number;
   readonly minorityAlertDelayMs: number;
+  readonly builtinAlertsDisabled: readonly string[];
 }
 
 /** Accepts Alertmanager's `1.5h` as well as Prometheus' `5d`. */
@@ -34,6 +36,14 @@ function parseHosts(text: string): string[] {
   const entries = text.split(',');
   teamHosts(entries);
   return entries;
+}
+
+function parseAlertNames(text: string): string[] {
+  const names = text.split(',').map((name) => name.trim());
+  const known = ['all', ...Object.keys(builtinAlerts)];
+  const unknown = names.find((name) => !known.includes(name));
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${known.join(', ')}`);
+  return names;
 }
 
 /** The URL is shown in the status and compared between nodes, so it must have no secret. */
@@ -118,6 +128,15 @@ export const alertingFlags: FlagsOf<AlertingFlags> = {
     value: 'duration',
     initial: 2 * minuteMs,
     parse: parseDuration,
+  },
+  builtinAlertsDisabled: {
+    name: 'alerts.builtin.disable',
+    group: 'Rules and alerting',
+    help: 'A built-in alert not to send, such as TorchringTwoNodes, or "all". Repeatable.',
+    value: 'name',
+    initial: [],
+    parse: parseAlertNames,
+    repeatable: true,
   },
   rulesResendDelayMs: {
     name: 'rules.alert.resend-delay',

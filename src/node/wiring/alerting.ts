@@ -47,6 +47,7 @@ export interface AlertingServices extends TeamServices {
   readonly ruleCatalog: RuleCatalog;
   readonly ruleEditor: RuleEditor;
   readonly alerts: AlertService;
+  readonly quorum: QuorumWatch;
   readonly silences: SilenceStore;
   /** Undefined without `--shadow`. */
   readonly unsent: UnsentAlerts | undefined;
@@ -126,11 +127,10 @@ export function wireAlerting(
   return {
     rules,
     alerts,
+    quorum,
     sendAlerts,
     silences,
     unsent,
-    owners,
-    inventory,
     ...teams,
     ...wireCatalog(context, rules, owners, inventory),
   };
@@ -142,7 +142,7 @@ function wireCatalog(
   manager: RuleManager,
   owners: Owners,
   inventory: Inventory,
-): Pick<AlertingServices, 'ruleCatalog' | 'ruleEditor'> {
+): Pick<AlertingServices, 'owners' | 'inventory' | 'ruleCatalog' | 'ruleEditor'> {
   const { cluster, clock, flags } = context;
   const store = inventory.add(new DocumentStore(ruleGroupKind, cluster));
   const checks = ruleFileChecks(flags.enableFeatures);
@@ -159,6 +159,8 @@ function wireCatalog(
     cluster.shards.table()?.shards[0]?.owner === cluster.nodeId ? ruleCatalog.problems() : [],
   );
   return {
+    owners,
+    inventory,
     ruleCatalog,
     ruleEditor: new RuleEditor(store, ruleCatalog, owners, checks),
   };

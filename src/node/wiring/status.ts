@@ -1,19 +1,29 @@
-/** Wires the verdict about the cluster to the API, the metrics and the alert about full disks. */
-import { problemsCall } from '../../actors/index.ts';
+/** Wires the verdict about the cluster to the API, the metrics and the built-in alerts. */
+import { problemsCall, readingsCall, ThreadReadings } from '../../actors/index.ts';
+import type { Problem } from '../../lib/base/index.ts';
 import {
   ClusterStatus,
   prometheusFileSize,
   prometheusFilesCall,
+  Reporter,
   registerStatusMetrics,
-  watchFullDisks,
 } from '../../services/status/index.ts';
 import type { Takeover } from '../../services/takeover/index.ts';
 import type { AlertingServices } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
 
+/** The longest usual scrape interval, and some more. */
+const scrapedMsMax = 150_000;
+
+const silentWorker: Problem = {
+  code: 'worker_unavailable',
+  severity: 'warning',
+  message: 'A shard worker did not report in time, so its problems are unknown',
+};
+
 export function wireStatus(
   context: ClusterContext,
-  { alerts, rules, sendAlerts }: AlertingServices,
+  { alerts, quorum, rules, ruleCatalog, sendAlerts }: AlertingServices,
   takeover: Takeover | undefined,
 ): ClusterStatus {
   const { cluster, calls, workers, flags, clock, registry } = context;
@@ -22,10 +32,7 @@ export function wireStatus(
     workers.isComplete ? [] : [{ code: 'worker_unavailable', severity: 'warning', message }],
   );
   // A worker that is busy or restarting must not hide the problems of the other threads.
-  const silent = 'A shard worker did not report in time, so its problems are unknown';
-  calls.handleBeforeWorkers(problemsCall, () => cluster.problems.list(), [
-    { code: 'worker_unavailable', severity: 'warning', message: silent },
-  ]);
+  calls.handleBeforeWorkers(problemsCall, () => cluster.problems.list(), [silentWorker]);
   const prometheusBytes = prometheusFileSize(context.files, clock);
   calls.handle(prometheusFilesCall, async () => ({ node: cluster.nodeId, bytes: await prometheusBytes() }));
   const status = new ClusterStatus({
@@ -37,10 +44,30 @@ export function wireStatus(
     layout: workers.layout,
     clock,
   });
-  registerStatusMetrics(registry, () => status.ownVerdict());
-  const outgoing = (): ReturnType<typeof rules.outgoing> =>
-    takeover?.isWaiting ? undefined : rules.outgoing();
-  const watch = watchFullDisks({ ...context, status, outgoing, send: sendAlerts });
-  context.onStop(() => watch.cancel());
+  // Until its first scrape is overdue, a node counts as scraped.
+  let scrapedMs = clock.monotonicMs();
+  registerStatusMetrics(registry, () => {
+    scrapedMs = clock.monotonicMs();
+    return status.ownVerdict();
+  });
+  const readings = new ThreadReadings(context);
+  calls.handleBeforeWorkers(
+    readingsCall,
+    async (metrics) => [
+      { ...(await readings.read(metrics)), isScraped: clock.monotonicMs() - scrapedMs < scrapedMsMax },
+    ],
+    [{ problems: [silentWorker], trends: [] }],
+  );
+  const reporter = new Reporter({
+    ...context,
+    status,
+    quorum,
+    disabled: flags.builtinAlertsDisabled,
+    ruleGroups: () => ruleCatalog.groups.values(),
+    // Prometheus pages until the takeover.
+    outgoing: () => (takeover?.isWaiting || flags.isAgent ? undefined : rules.outgoing()),
+    send: sendAlerts,
+  });
+  context.onStop(() => reporter.stop());
   return status;
 }

@@ -3,6 +3,7 @@
 import {
   controlName,
   fetchKind,
+  handleReadingsCall,
   handleRemoteCalls,
   handleScrapeCalls,
   handleWorkerCalls,
@@ -180,6 +181,7 @@ const callHandlers = [
   handleRemoteCalls,
   handleWorkerCalls,
   handleSizesCall,
+  handleReadingsCall,
 ];
 
 const shutdownDeadlineMs = 5_000;

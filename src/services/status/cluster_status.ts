@@ -22,6 +22,9 @@ const catchUpMs = 1_000;
  */
 const pausedWorkerDeadlineMs = 4_000;
 
+/** The nodes' own problems. A node that has not responded in time has undefined. */
+type Reported = ReadonlyMap<string, readonly Problem[] | undefined>;
+
 interface Deps {
   readonly name: string;
   readonly cluster: KnownCluster & ClusterParts<'raft' | 'recovery'>;
@@ -51,7 +54,7 @@ export class ClusterStatus {
     const [moves, files, view] = await Promise.all([
       calls.all(movesCall, undefined, { nodes: [...senders] }),
       calls.all(prometheusFilesCall, undefined, { nodes: live }),
-      this.#judge(state, live),
+      this.#problemsOf(live).then((reported) => this.#judge(state, reported)),
     ]);
     const members = view.members.map((member) => {
       const prometheusBytes = files.results.find(({ node }) => node === member.id)?.bytes;
@@ -63,7 +66,12 @@ export class ClusterStatus {
 
   /** With this node's problems only. If every scrape asked every node, the cost would be quadratic. */
   async ownVerdict(): Promise<Verdict> {
-    return (await this.#judge(this.#state(), [this.#deps.cluster.nodeId])).verdict;
+    return this.#judge(this.#state(), await this.#problemsOf([this.#deps.cluster.nodeId])).verdict;
+  }
+
+  /** For a caller that has asked the nodes itself. */
+  viewWith(reported: Reported): ClusterOverview {
+    return { ...this.#judge(this.#state(), reported), takeover: this.#deps.takeover?.() };
   }
 
   /** The members in the format of HTTP service discovery. Peers may be unable to resolve the host name of `httpAddress`. */
@@ -80,13 +88,16 @@ export class ClusterStatus {
     return clusterView(name, cluster, notifier(), clock);
   }
 
-  async #judge(state: ClusterLayout, nodes: readonly string[]): Promise<ClusterOverview> {
+  #judge(state: ClusterLayout, reported: Reported): ClusterOverview {
     const { cluster, layout, clock } = this.#deps;
     const known = new Set(state.members.map(({ id }) => id));
     const expected = cluster.members.committed().filter(({ status }) => status !== 'forgotten');
     const unlisted = cluster.members.all().filter((one) => cluster.members.hasUnlistedData(one));
-    const lists = await Promise.all(nodes.map((node) => this.#problemsOf(node)));
-    const problems = lists.flatMap((list) => list ?? []);
+    const problems = [...reported].flatMap(([node, own = []]) => {
+      // Several workers of a node may report the same problem.
+      const distinct = new Map(own.map((one) => [`${one.code}/${one.message}`, one]));
+      return [...distinct.values()].map(({ code, severity, message }) => ({ node, code, severity, message }));
+    });
     problems.sort((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
     const view = { ...state, problems };
     const verdict = verdictOf({
@@ -100,22 +111,20 @@ export class ClusterStatus {
       maintenanceUntil: (id) => maintenanceUntil(cluster, id, clock),
       awaitsPlacement: (id) => awaitsPlacement(cluster, id),
       lostVoters: cluster.recovery.lostVoters,
-      silent: nodes.filter((_, index) => lists[index] === undefined),
+      silent: [...reported].flatMap(([node, own]) => (own === undefined ? node : [])),
       workers: { count: layout.workers, ofShard: (shard) => workerOfShard(shard, layout) },
     });
     return { ...view, verdict };
   }
 
-  /** Undefined if the node does not respond in time. */
-  async #problemsOf(node: string): Promise<(Problem & { node: string })[] | undefined> {
-    const ask = (deadlineMs: number): Promise<Problem[] | undefined> =>
+  async #problemsOf(nodes: readonly string[]): Promise<Reported> {
+    const ask = (node: string, deadlineMs: number): Promise<Problem[] | undefined> =>
       this.#deps.calls.node(node, problemsCall, undefined, { deadlineMs }).catch(() => undefined);
-    let reported = await ask(problemsCall.deadlineMs);
-    if (reported?.some(({ code }) => code === 'worker_unavailable'))
-      reported = (await ask(pausedWorkerDeadlineMs)) ?? reported;
-    if (reported === undefined) return undefined;
-    // Several workers of a node may report the same problem.
-    const distinct = new Map(reported.map((one) => [`${one.code}/${one.message}`, one]));
-    return [...distinct.values()].map(({ code, severity, message }) => ({ node, code, severity, message }));
+    const lists = nodes.map(async (node) => {
+      const own = await ask(node, problemsCall.deadlineMs);
+      const lacksWorker = own?.some(({ code }) => code === 'worker_unavailable');
+      return [node, lacksWorker ? ((await ask(node, pausedWorkerDeadlineMs)) ?? own) : own] as const;
+    });
+    return new Map(await Promise.all(lists));
   }
 }

@@ -1,7 +1,8 @@
+export { builtinAlerts } from './builtin/definitions.ts';
+export { Reporter } from './builtin/reporter.ts';
 export { type CertificateSource, CertificateWatch } from './certificates.ts';
 export { ClusterStatus } from './cluster_status.ts';
 export { clusterView, type KnownCluster } from './cluster_view.ts';
-export { watchFullDisks } from './disk_alert.ts';
 export { findings } from './findings/findings.ts';
 export type { FleetAlert } from './findings/types.ts';
 export { InSyncProbe } from './in_sync.ts';

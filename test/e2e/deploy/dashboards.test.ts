@@ -7,6 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { watchedMetrics } from '../../../src/services/status/builtin/conditions.ts';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
@@ -103,15 +104,15 @@ test('every dashboard query returns data', { skip: process.platform !== 'linux' 
   await replayDataSource(url);
   await assertDiskUseAsDf(url);
 
-  await context.test('the alert rules use metrics that a node exports', async () => {
+  await context.test('the built-in alerts and the alert rules use metrics that a node exports', async () => {
     const read = async (route: string) => (await fetch(`${url}/${route}`)).text();
     const exported = await read('metrics');
     const { data } = JSON.parse(await read('api/v1/rules')) as {
       data: { groups: { rules: { query: string }[] }[] };
     };
     const queries = data.groups.flatMap(({ rules }) => rules.map(({ query }) => query)).join(' ');
-    const names = queries.match(/\b(?:torchring|prometheus|alertmanager|process)_\w+/g) ?? [];
-    assert.ok(names.length > 10);
+    const ofRules = queries.match(/\b(?:torchring|prometheus|alertmanager|process)_\w+/g) ?? assert.fail();
+    const names = [...ofRules, ...watchedMetrics.map(({ name }) => name)];
     assert.deepEqual(
       names.filter((name) => !exported.includes(`# TYPE ${name} `)),
       [],

@@ -1,10 +1,11 @@
-/** The shipped configuration is valid, and each alert about Torchring has a passing unit test and a runbook entry. */
+/** The shipped configuration is valid, and each alert about Torchring has a runbook entry. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
+import { builtinAlerts } from '../../../src/services/status/index.ts';
 import { realTool, skipWithoutPeers } from '../../compatibility/peers/programs.ts';
 import { servicesUp, skipWithoutServices } from '../../compatibility/peers/services.ts';
 
@@ -33,56 +34,30 @@ test('the rule tests pass in promtool', { skip: skipWithoutPeers }, async () => 
   assert.equal(exitCode, 0, output);
 });
 
-test('every alert has a runbook entry, and is tested both silent and firing', () => {
+test('every alert has a runbook entry', () => {
   const rules: { alert: string; annotations: { runbook: string } }[] = parse(
     read('deploy/rules/torchring.yml'),
   ).groups[0].rules;
-  const tests: { alert_rule_test: { alertname: string; exp_alerts?: unknown[] }[] }[] = parse(
-    read(testFile),
-  ).tests;
-  for (const { alert, annotations } of rules) {
-    const [page = '', anchor] = annotations.runbook.split('#');
+  const outside = rules.map(({ alert, annotations }) => [alert, annotations] as const);
+  for (const [alert, { runbook }] of [...Object.entries(builtinAlerts), ...outside]) {
+    const [page = '', anchor] = runbook.split('#');
     const anchorOf = (section: string) =>
       section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-').replace('?', '');
     const sections = read(page).split('\n## ');
     assert.match(sections.find((section) => anchorOf(section) === anchor) ?? '', new RegExp(alert));
-    const cases = tests
-      .flatMap(({ alert_rule_test }) => alert_rule_test)
-      .filter(({ alertname }) => alertname === alert);
-    assert.equal(new Set(cases.map(({ exp_alerts }) => exp_alerts === undefined)).size, 2, alert);
   }
 });
 
-test('the chart has the same alerts, and applies defaultRules to them', {
+test('the chart has no rule about Torchring, and defaultRules.disabled turns off built-in alerts', {
   skip: skipWithoutServices,
 }, async () => {
   const run = async (program: string, ...words: string[]) =>
     (await promisify(execFile)(program, words, { cwd: root })).stdout;
   const binaries = (await run(servicesUp, 'install', 'kubernetes')).trim().split('\n').at(-1);
-  type Rule = { alert: string; for?: string };
-  const rendered = async (...words: string[]): Promise<Rule[]> => {
-    const text = await run(
-      `${binaries}/helm`,
-      'template',
-      'deploy/helm/torchring',
-      '-s',
-      'templates/config.yaml',
-      '--set=image.repository=torchring',
-      ...words,
-    );
-    const rules: Rule[] = parse(parseAllDocuments(text)[0]?.toJS().data['rules.yml']).groups[0].rules;
-    return rules.filter(({ alert }) => alert.startsWith('Torchring'));
-  };
-  assert.deepEqual(await rendered(), parse(read('deploy/rules/torchring.yml')).groups[0].rules);
-  const changed = await rendered(
-    '--set=defaultRules.downFor=7m,defaultRules.disabled={TorchringError,TorchringTwoNodes}',
-  );
-  assert.deepEqual(
-    changed
-      .filter((rule) => rule.for === '7m' || rule.alert === 'TorchringTwoNodes')
-      .map(({ alert }) => alert),
-    ['TorchringNodeDown', 'TorchringReloadFailed'],
-  );
+  const values = '--set=image.repository=t,defaultRules.disabled={NodeHighCPU,TorchringTwoNodes}';
+  const text = await run(`${binaries}/helm`, 'template', 'deploy/helm/torchring', values);
+  assert.doesNotMatch(text, /alert: Torchring/);
+  assert.deepEqual(text.match(/--alerts\.builtin\.disable=\w+/g), ['--alerts.builtin.disable=TorchringTwoNodes']);
 });
 
 test("a job that is named like one of the chart's replaces it", {

@@ -6,7 +6,7 @@ import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { freePortRange, freePorts } from '../../../src/lib/base/testing/ports.ts';
-import { until } from '../../../src/lib/base/testing/until.ts';
+import { until, waitMs } from '../../../src/lib/base/testing/until.ts';
 import { query } from '../../harness/api.ts';
 import { Child } from '../../harness/child.ts';
 import { TestNodes } from '../../harness/nodes.ts';
@@ -62,8 +62,8 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
     await nodes.close();
     service.close();
   });
-  const see = (pattern: RegExp) =>
-    until(String(pattern), () => pattern.test(output + local.logTail())).catch(() =>
+  const see = (pattern: RegExp, withinMs = waitMs) =>
+    until(String(pattern), () => pattern.test(output + local.logTail()), { withinMs }).catch(() =>
       assert.match(output + local.logTail(), pattern),
     );
   const next = () => shell.stdin.write(blocks.shift() ?? assert.fail('no command is left'));
@@ -139,9 +139,8 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
   await see(/\[FIRING\] Fewer than 10 orders a second/);
   await runInline('restore', others[0]?.url);
   await holds(`count_over_time(up{instance="localhost:${basePort}"}[1h])`, others[0]?.url);
-  const rules = readFileSync(join(data, 'rules/torchring.yml'), 'utf8');
-  nodes.file('rules/torchring.yml', rules.replace('for: 2m', 'for: 0s'));
   await runInline('cluster reload', others[0]?.url);
   await others[2]?.kill();
-  await see(/\[FIRING\] Torchring node host-c is down/);
+  // The alert waits for two minutes.
+  await see(/\[FIRING\] Torchring node host-c is down/, 300_000);
 });

@@ -174,7 +174,7 @@ test('the archive runs a node and a local cluster, as any user', async (context)
   const machine = await bareDebian(context);
   await machine.sh(`tar -xzf /packages/${name}.tar.gz -C /opt; mv /opt/${name} '/opt/a b'`);
   const program = "'/opt/a b/torchring'";
-  assert.match(await machine.sh("cd '/opt/a b'; ./torchring check config prometheus.yml"), /\d+ rules found/);
+  assert.match(await machine.sh("cd '/opt/a b'; ./torchring check config prometheus.yml"), /SUCCESS/);
   await assert.rejects(machine.sh(`cp ${program} /tmp/copy; /tmp/copy`), /link to it instead/);
   const licenses = await machine.sh("grep '^##' '/opt/a b/THIRD_PARTY_LICENSES.md'");
   for (const one of [
@@ -217,7 +217,7 @@ test('the .deb keeps configuration and data through an upgrade and a removal', a
     machine.sh('grep -v daemon-reload /systemctl.log || true; : >/systemctl.log');
   assert.match(await machine.sh(`dpkg -i ${deb}`), /systemctl enable --now torchring/);
   assert.equal(await asked(), '');
-  assert.match(await machine.sh('torchring check config /etc/torchring/prometheus.yml'), /\d+ rules found/);
+  assert.match(await machine.sh('torchring check config /etc/torchring/prometheus.yml'), /SUCCESS/);
 
   const { config, environment, query, check } = await surroundings(context, machine);
   await machine.sh(

@@ -20,12 +20,6 @@
     {{- $_ = set .annotations "runbook" (printf "docs/use/kubernetes-alerts.md#%s" (lower .alert)) }}
     {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
   {{- end }}
-  {{- /* files/torchring.yml is a symbolic link to deploy/rules/torchring.yml. */}}
-  {{- $own := (.Files.Get "files/torchring.yml" | fromYaml).groups | required "files/torchring.yml is not a rule file: check out the repository with symbolic links" }}
-  {{- range (first $own).rules }}
-    {{- if has .alert (list "TorchringNodeDown" "TorchringReloadFailed" "TorchringError") }}{{ $_ = set . "for" $defaults.downFor }}{{ end }}
-    {{- if not (has .alert $defaults.disabled) }}{{ $rules = append $rules . }}{{ end }}
-  {{- end }}
   {{- $groups = prepend $groups (dict "name" "torchring-defaults" "rules" $rules) }}
 {{- end }}
 {{- if .Values.heartbeatUrl }}

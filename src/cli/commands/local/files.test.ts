@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -61,7 +61,7 @@ test('--scrape and --notify are added once, and end the demonstration', async (c
   assert.deepEqual(config.notYetEffective, []);
   assert.deepEqual(
     config.ruleGroups.map(({ name }) => name),
-    ['apps', 'hosts', 'torchring'],
+    ['apps', 'hosts'],
   );
 });
 
@@ -71,13 +71,14 @@ test('edits and deletions survive a start, and unedited files follow the flags',
   edit('prometheus.yml', '5s', '9s # mine\n  external_labels: {v: 1.10}');
   edit('rules/hosts.yml', '2m', '7m');
   edit('targets/node.yml', '9098', '9100');
-  rmSync(at('rules/torchring.yml'));
+  // An earlier release wrote this file, which has no edit.
+  renameSync(at('rules/apps.yml'), at('rules/torchring.yml'));
   const { notes } = start({ nodes: 1, scrape: [parseScrape('a:1')] });
   assert.match(read('prometheus.yml'), /9s # mine\n {2}external_labels: \{v: 1.10\}.*\[a:1\]/s);
   assert.match(read('rules/hosts.yml'), /for: 7m/);
   assert.match(read('targets/torchring.yml'), /\[localhost:9090\]/);
-  assert.match(String(notes), /node.yml has your edits, and does not list 127.0.0.1:9098$/);
-  assert.ok(!existsSync(at('rules/torchring.yml')));
+  assert.match(String(notes), /node.yml has your edits, and does not list 127.0.0.1:9098,.*apps.yml does not exist/);
+  assert.ok(!existsSync(at('rules/apps.yml')) && !existsSync(at('rules/torchring.yml')));
 });
 
 test('the file of an earlier release is replaced only if it has no edit', (context) => {

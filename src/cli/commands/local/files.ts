@@ -104,7 +104,6 @@ function keepPrometheusFiles(options: LocalOptions, machine: string | undefined,
     ),
     'rules/apps.yml': appRules,
     'rules/hosts.yml': shippedRules('hosts.yml'),
-    'rules/torchring.yml': shippedRules('torchring.yml'),
     [watchdogFile]: shippedRules('watchdog.yml'),
     ...(isDemo && { [demoFile]: demoRules }),
   };
@@ -113,7 +112,9 @@ function keepPrometheusFiles(options: LocalOptions, machine: string | undefined,
     const isWanted = name === watchdogFile ? options.heartbeat !== undefined : isNew;
     if (present === undefined ? isWanted : isUnedited(present)) write(at(name), stamped(body));
   }
-  if (!isDemo && isUnedited(read(at(demoFile)))) rmSync(at(demoFile));
+  // Earlier releases wrote the alerts that are now built in.
+  for (const name of ['rules/torchring.yml', ...(isDemo ? [] : [demoFile])])
+    if (isUnedited(read(at(name)))) rmSync(at(name));
   write(path, text);
   const notes = Object.entries(targets).flatMap(([name, all]) => {
     const missing = all.filter((address) => read(at(name))?.includes(address) === false);

@@ -210,9 +210,6 @@ async function takeOver(scene: Scene): Promise<void> {
 }
 
 async function expectOwnMonitoring({ replicas }: Scene): Promise<void> {
-  const groups = async () =>
-    (await api<{ groups: { name: string }[] }>('rules?rule_group[]=torchring')).groups.length;
-  await expectEqual("the cluster's alerts", groups, 1);
   const dashboard = await field('configmap/kps-kube-prometheus-stack-torchring', '.data.torchring\\.json');
   assert.match(JSON.parse(dashboard).title, /Torchring/);
   const status = await kubectl('exec', `${statefulSet}-0`, '--', 'torchring', 'cluster', 'status');

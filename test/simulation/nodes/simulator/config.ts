@@ -5,11 +5,14 @@ import type { NotifyRequest } from '../../../../src/alerts/alertmanager/index.ts
 import type { ClusterOptions } from '../../../../src/cluster/index.ts';
 import { type LoadedConfig, loadConfig } from '../../../../src/node/config/load_config.ts';
 import { type ParsedNodeFlags, resolveNodeFlags } from '../../../../src/node/index.ts';
+import { builtinAlerts } from '../../../../src/services/status/index.ts';
 import type { VirtualTargets } from './targets.ts';
 
 export interface VirtualConfig {
   /** Values by flag name, without the dashes. */
   readonly flags?: Readonly<Record<string, string>>;
+  /** By default only that about full disks is sent, because most scenarios break nodes and judge the pages of their own rules. */
+  readonly hasBuiltinAlerts?: boolean;
   /** Sections of prometheus.yml, in place of those for the cluster's targets. */
   readonly sections?: object;
   /** The text of a rule file. */
@@ -40,9 +43,11 @@ export interface VirtualConfig {
 
 export function virtualFlags(
   { shards, copies = 1 }: ClusterOptions,
-  { flags }: VirtualConfig,
+  { flags, hasBuiltinAlerts }: VirtualConfig,
 ): ParsedNodeFlags {
+  const others = Object.keys(builtinAlerts).filter((name) => name !== 'TorchringDiskFull');
   const texts = {
+    ...(!hasBuiltinAlerts && { 'alerts.builtin.disable': others.join() }),
     'cluster.shards': String(shards),
     'cluster.replication-factor': String(copies),
     'storage.tsdb.retention.time': '100y',

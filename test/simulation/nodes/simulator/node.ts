@@ -73,6 +73,7 @@ interface Life {
   readonly process: VirtualProcess;
   readonly cluster: ClusterNode;
   readonly workers: LocalWorkers;
+  readonly registry: Registry;
   readonly services: NodeServices;
   readonly transfer: ReturnType<typeof transferBackend>;
   readonly remote: RemoteBackend;
@@ -254,7 +255,7 @@ export class VirtualNode {
       stops[index] = await this.#startWorker(index, system, workers, deps);
       services.applier.tellAll(workers.get(index));
     };
-    this.#life = { process: clock, cluster, workers, services, transfer, remote, restartWorker, stop };
+    this.#life = { process: clock, cluster, workers, registry, services, transfer, remote, restartWorker, stop };
     this.#parts.log(`${this.id} starts`);
     if (this.#config !== files) await this.reload({});
   }
@@ -500,6 +501,11 @@ export class VirtualNode {
     if (warnings.length > 0) return undefined;
     const { result } = data as { result: readonly (Series & { value?: Series['values'][number] })[] };
     return result.map(({ metric, value, values }) => ({ metric, values: value ? [value] : values }));
+  }
+
+  /** Collects the control thread's metrics, as a scrape of the node does. */
+  scrapeOwnMetrics(): Promise<string> {
+    return this.#serve(({ registry }) => registry.metrics());
   }
 
   /** A counter without labels, of one worker. */

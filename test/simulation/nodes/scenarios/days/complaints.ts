@@ -12,6 +12,10 @@ const ofFailingReceiver = [
   'notification failed',
 ];
 const ofRefusals = ['series_refused', 'Samples were refused by a limit'];
+const codesOfAlerts: Readonly<Record<string, string>> = {
+  TorchringNotificationsFailing: 'notifications_failing',
+  TorchringSamplesRefused: 'series_refused',
+};
 
 export class Complaints {
   readonly #fleet: Fleet;
@@ -46,10 +50,28 @@ export class Complaints {
     if (table !== this.#firstTable) this.add('a new shard table', table);
   }
 
+  /** Only a fault explains a built-in alert. A restart or a join does not. */
+  noteOwnPages(): void {
+    const { day, pages } = this.#fleet;
+    for (const { atMs, alerts } of pages) {
+      if (day.events.some((event) => ['kill', 'crashes'].includes(event.kind) && event.atMs <= atMs)) continue;
+      for (const { labels } of alerts.filter((alert) => alert.labels['alertname']?.startsWith('Torchring'))) {
+        const { alertname = '', code = codesOfAlerts[alertname] ?? alertname } = labels;
+        if (!this.#followsFromDay(code, atMs))
+          this.#texts.set(alertname, `at ${atMs / secondMs} s, a page for ${JSON.stringify(labels)}`);
+      }
+    }
+  }
+
   #isExplained(kind: string): boolean {
     const { day, nowMs } = this.#fleet;
+    return day.events.some(({ atMs }) => atMs <= nowMs) || this.#followsFromDay(kind, nowMs);
+  }
+
+  #followsFromDay(kind: string, nowMs: number): boolean {
+    const { day } = this.#fleet;
     // The nodes of a test have no secret.
-    if (kind === 'cluster_unauthenticated' || day.events.some(({ atMs }) => atMs <= nowMs)) return true;
+    if (kind === 'cluster_unauthenticated') return true;
     if (ofFailingReceiver.includes(kind)) return day.receiverOutages.some(({ fromMs }) => fromMs <= nowMs);
     const hasLimitedJob = day.jobs.some(({ seriesMax }) => seriesMax !== undefined);
     if (kind === 'rules_lack_data') return hasLimitedJob;

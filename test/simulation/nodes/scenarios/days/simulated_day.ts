@@ -36,6 +36,7 @@ export class SimulatedDay {
       ...{ seed, nodes, workers, shards, copies, pace },
       alertmanager: alertmanagerFile(day, addressOf),
       policy: policyFile(day),
+      hasBuiltinAlerts: true,
       hasRealNotifiers: true,
       hasRealScrapeClients: true,
       onWarning: (nodeId, message) => this.#complaints.add(message, `a warning of ${nodeId}`),
@@ -72,6 +73,7 @@ export class SimulatedDay {
     await fleet.waitUntil(this.#day.durationMs + 5 * secondMs);
     const stored = this.#storedBeforeLoss ?? (await this.#readStored(this.#day.durationMs));
     const { differences, counts } = judge({ fleet, raceMs, stored });
+    this.#complaints.noteOwnPages();
     return { counts, differences: [...cluster.faults, ...differences, ...this.#complaints.all] };
   }
 

@@ -1,1 +1,0 @@
-../../../rules/torchring.yml
