@@ -32,7 +32,8 @@ createServer(async (request, response) => {
       status: string;
       groupLabels: { name: string };
     };
-    seen.pages.push({ atMs: Date.now(), incident: groupLabels.name, status });
+    // The cluster's own alerts have no such label.
+    if (groupLabels.name !== undefined) seen.pages.push({ atMs: Date.now(), incident: groupLabels.name, status });
   }
   response.end(route === 'observations' ? JSON.stringify(seen) : '');
 }).listen(8080);

@@ -52,7 +52,8 @@ inhibit_rules: [{ source_matchers: [id=notified], target_matchers: [id=inhibited
 `;
   const prometheus = '{global: {evaluation_interval: 2s}, rule_files: [rules.yml]}';
   cluster = await ProcessCluster.start(2, 2, {
-    flags: ['--web.enable-lifecycle'],
+    // One receiver fails on purpose, and the tests count the pages of the other.
+    flags: ['--web.enable-lifecycle', '--alerts.builtin.disable=TorchringNotificationsFailing'],
     files: { 'prometheus.yml': prometheus, 'rules.yml': rules(30), 'alertmanager.yml': alertmanager },
   });
 });

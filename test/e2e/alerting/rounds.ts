@@ -238,7 +238,8 @@ export async function runRounds(options: RoundsOptions): Promise<{ incidents: In
     nodes,
     {
       ...(networks === undefined ? {} : { places: networks }),
-      flags: ['--rules.alert.resend-delay=2s', '--cluster.shards=16'],
+      // The checker accounts for every page, and the faults of a round may outlast a built-in alert's wait.
+      flags: ['--rules.alert.resend-delay=2s', '--cluster.shards=16', '--alerts.builtin.disable=all'],
       files: {
         'prometheus.yml': '{global: {evaluation_interval: 1s}, rule_files: [rules.yml]}',
         'rules.yml': ruleFile(groups),
