@@ -30,7 +30,7 @@ createServer(async (request, response) => {
   if (route === 'hook') {
     const { status, groupLabels } = (await json(request)) as {
       status: string;
-      groupLabels: { name: string };
+      groupLabels: { name?: string };
     };
     // The cluster's own alerts have no such label.
     if (groupLabels.name !== undefined) seen.pages.push({ atMs: Date.now(), incident: groupLabels.name, status });
