@@ -75,6 +75,7 @@ export const flagScopes: Readonly<Record<keyof NodeFlags, FlagScope>> = {
   rulesForOutageToleranceMs: 'cluster',
   rulesForGracePeriodMs: 'cluster',
   minorityAlertDelayMs: 'cluster',
+  builtinAlertsDisabled: 'cluster',
   rulesResendDelayMs: 'cluster',
   silencesMax: 'cluster',
   silenceSizeBytesMax: 'cluster',

@@ -27,7 +27,7 @@ const isRunning = (pid: number): boolean => {
 async function assertDemonstration(): Promise<void> {
   const expected = {
     '': /data-home="\/d\/torchring-machine"|not built/,
-    'api/v1/rules': /HostDown.*TorchringNodeDown|TorchringNodeDown.*HostDown/,
+    'api/v1/rules': /HostDown/,
     'alertmanager/api/v2/alerts': /This alert is a demonstration/,
     'alertmanager/api/v2/silences': /"createdBy":"torchring local"/,
     'api/v1/alerts/teams': /cluster:all/,

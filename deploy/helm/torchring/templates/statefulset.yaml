@@ -128,6 +128,9 @@ spec:
             {{- if (.Values.rulesApi).enabled }}
             - --web.enable-rules-api
             {{- end }}
+            {{- range .Values.defaultRules.disabled }}{{ if hasPrefix "Torchring" . }}
+            - {{ printf "--alerts.builtin.disable=%s" . | quote }}
+            {{- end }}{{ end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
