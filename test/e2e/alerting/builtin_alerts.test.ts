@@ -43,6 +43,5 @@ test("the survivor of three nodes reports the outage to the team's Alertmanager"
     ]),
   );
   await Promise.all(victims.map((node) => node.restart()));
-  // If another node becomes the one that sends, they expire instead.
-  await until('their end', async () => (await firing()).length === 0, { withinMs: 300_000 });
+  await until('their end', async () => (await firing()).length === 0);
 });

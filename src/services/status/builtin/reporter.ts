@@ -119,10 +119,7 @@ export class Reporter {
     if (Math.abs(clock.nowMs() - this.#lastRoundMs) > pauseMs) this.#awakeSinceMs = clock.nowMs();
     this.#lastRoundMs = clock.nowMs();
     const outgoing = this.#isReporter && !disabled.includes('all') ? this.#deps.outgoing() : undefined;
-    if (outgoing === undefined) {
-      this.#term = undefined;
-      return;
-    }
+    if (outgoing === undefined) return this.#endTerm();
     this.#term ??= new Term();
     const term = this.#term;
     const readings = await this.#read(signal);
@@ -136,9 +133,7 @@ export class Reporter {
       ({ name }) => !disabled.includes(name),
     );
     const nowMs = Math.floor(clock.nowMs());
-    const stored = this.#stored();
-    if (signatureOf(stored) !== term.known) term.states.merge(stored, nowMs);
-    term.known = signatureOf(stored);
+    this.#mergeStored(term, nowMs);
     const mayFire = !cluster.raft.lacksQuorum || quorum.mayActAlone;
     const ruleNames = namesakesIn(this.#deps.ruleGroups());
     const { firing, ended } = term.states.step(conditions, {
@@ -208,9 +203,20 @@ export class Reporter {
     };
   }
 
-  #stored(): SavedStates {
+  #mergeStored(term: Term, nowMs: number): void {
     const entry = this.#deps.cluster.raft.keyed('rule').get(stateKey);
-    return entry === undefined ? emptyStates : readJson(entry);
+    const stored = entry === undefined ? emptyStates : readJson<SavedStates>(entry);
+    if (signatureOf(stored) !== term.known) term.states.merge(stored, nowMs);
+    term.known = signatureOf(stored);
+  }
+
+  /** The next reporter must learn of the alerts that began without a quorum, or it would neither renew nor resolve them. */
+  async #endTerm(): Promise<void> {
+    const [term, nowMs] = [this.#term, Math.floor(this.#deps.clock.nowMs())];
+    this.#term = undefined;
+    if (term === undefined || signatureOf(term.states.saved) === term.known) return;
+    this.#mergeStored(term, nowMs);
+    await this.#save(term, nowMs);
   }
 
   /** Never rejects: the next round tries again. */

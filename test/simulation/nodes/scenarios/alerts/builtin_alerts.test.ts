@@ -72,6 +72,9 @@ for (const fault of ['killed', 'unreachable'] as const) {
         assert.ok(pages.includes(page), `${page} is not among ${pages}`);
       assert.match(pages.join(), /TorchringError data_unavailable/);
       assert.deepEqual(await pagesIn(5, scene), []);
+      await Promise.all(victims.map((node) => node.start()));
+      const ends = pages.map((page) => `${page} resolved`).sort();
+      assert.deepEqual(await pagesIn(1.75, scene), ends);
     }));
 }
 
