@@ -20,16 +20,16 @@ const run = (shape: Partial<ClusterShape>, script: (scene: RulesScene) => Promis
       hasBuiltinAlerts: true,
       pace: { lateMs: 20, copyMs: 20, diskMs: 0 },
       ...shape,
-      flags: { 'cluster.secret-file': '/secret', ...shape.flags },
     },
     script,
   );
 
-/** The notifications of the next minutes. */
+/** The notifications of the next minutes, except for the warning that the nodes of a test have no secret. */
 async function pagesIn(minutes: number, { cluster, sent }: RulesScene): Promise<string[]> {
   await cluster.pause(minutes * minuteMs);
   return sent
     .splice(0)
+    .filter(({ intent }) => intent.groupLabels['code'] !== 'cluster_unauthenticated')
     .map(({ intent: { groupLabels, firing } }) => {
       const { alertname, code, member, instance } = groupLabels;
       return [alertname, code, member, instance, firing.length === 0 && 'resolved'].filter(Boolean).join(' ');
@@ -86,7 +86,7 @@ test('a slow rollout of a changed flag pages nobody, and does not repeat the pag
     assert.deepEqual(await pagesIn(2.75, scene), [`TorchringError discovery_failed ${ailing.id}`]);
     for (const node of cluster.nodes) {
       await node.stop();
-      await node.reload({ flags: { 'cluster.secret-file': '/secret', 'data.retention': '6d' } });
+      await node.reload({ flags: { 'data.retention': '6d' } });
       await cluster.pause(1.5 * minuteMs);
       await node.start(20_000);
       await cluster.pause(30_000);
