@@ -33,7 +33,8 @@ createServer(async (request, response) => {
       groupLabels: { name?: string };
     };
     // The cluster's own alerts have no such label.
-    if (groupLabels.name !== undefined) seen.pages.push({ atMs: Date.now(), incident: groupLabels.name, status });
+    if (groupLabels.name !== undefined)
+      seen.pages.push({ atMs: Date.now(), incident: groupLabels.name, status });
   }
   response.end(route === 'observations' ? JSON.stringify(seen) : '');
 }).listen(8080);

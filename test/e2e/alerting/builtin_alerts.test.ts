@@ -19,7 +19,11 @@ test("the survivor of three nodes reports the outage to the team's Alertmanager"
     '--cluster.listen-address=',
   ]);
   const alertmanagers = [{ static_configs: [{ targets: [`127.0.0.1:${port}`] }] }];
-  const config = { global: { external_labels: { site: 'a' } }, runtime: { gogc: 50 }, alerting: { alertmanagers } };
+  const config = {
+    global: { external_labels: { site: 'a' } },
+    runtime: { gogc: 50 },
+    alerting: { alertmanagers },
+  };
   nodes.file('prometheus.yml', JSON.stringify(config));
   const all = await nodes.addCluster(3, () => ({ flags: ['--cluster.shards=8'] }));
   const [survivor, ...victims] = all as [TestNode, ...TestNode[]];
@@ -28,8 +32,12 @@ test("the survivor of three nodes reports the outage to the team's Alertmanager"
   assert.match(JSON.stringify((await survivor.view()).verdict.notes), /runtime.gogc/);
 
   const firing = async (): Promise<Record<string, string>[]> => {
-    const alerts = (await (await alertmanager.get('/api/v2/alerts')).json()) as { labels: Record<string, string> }[];
-    return alerts.map(({ labels }) => labels).filter(({ alertname }) => /NodeDown|NoLeader/.test(alertname ?? ''));
+    const alerts = (await (await alertmanager.get('/api/v2/alerts')).json()) as {
+      labels: Record<string, string>;
+    }[];
+    return alerts
+      .map(({ labels }) => labels)
+      .filter(({ alertname }) => /NodeDown|NoLeader/.test(alertname ?? ''));
   };
   await Promise.all(victims.map((node) => node.kill()));
   // The alerts wait for two minutes.
@@ -39,7 +47,12 @@ test("the survivor of three nodes reports the outage to the team's Alertmanager"
     new Set(await firing()),
     new Set([
       { alertname: 'TorchringNoLeader', ...common },
-      ...victims.map(({ id }) => ({ alertname: 'TorchringNodeDown', code: 'node_down', member: id, ...common })),
+      ...victims.map(({ id }) => ({
+        alertname: 'TorchringNodeDown',
+        code: 'node_down',
+        member: id,
+        ...common,
+      })),
     ]),
   );
   await Promise.all(victims.map((node) => node.restart()));

@@ -57,7 +57,9 @@ test('the chart has no rule about Torchring, and defaultRules.disabled turns off
   const values = '--set=image.repository=t,defaultRules.disabled={NodeHighCPU,TorchringTwoNodes}';
   const text = await run(`${binaries}/helm`, 'template', 'deploy/helm/torchring', values);
   assert.doesNotMatch(text, /alert: Torchring/);
-  assert.deepEqual(text.match(/--alerts\.builtin\.disable=\w+/g), ['--alerts.builtin.disable=TorchringTwoNodes']);
+  assert.deepEqual(text.match(/--alerts\.builtin\.disable=\w+/g), [
+    '--alerts.builtin.disable=TorchringTwoNodes',
+  ]);
 });
 
 test("a job that is named like one of the chart's replaces it", {

@@ -77,7 +77,10 @@ test('edits and deletions survive a start, and unedited files follow the flags',
   assert.match(read('prometheus.yml'), /9s # mine\n {2}external_labels: \{v: 1.10\}.*\[a:1\]/s);
   assert.match(read('rules/hosts.yml'), /for: 7m/);
   assert.match(read('targets/torchring.yml'), /\[localhost:9090\]/);
-  assert.match(String(notes), /node.yml has your edits, and does not list 127.0.0.1:9098,.*apps.yml does not exist/);
+  assert.match(
+    String(notes),
+    /node.yml has your edits, and does not list 127.0.0.1:9098,.*apps.yml does not exist/,
+  );
   assert.ok(!existsSync(at('rules/apps.yml')) && !existsSync(at('rules/torchring.yml')));
 });
 

@@ -10,8 +10,17 @@ import { conditionsOf, watchedMetrics } from './conditions.ts';
 
 const gibibyte = 2 ** 30;
 const member = (id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView =>
-  ({ id, state: 'alive', status: 'active', role: 'node', since: '2026-01-01', ...changes }) as ClusterMemberView;
-const withC = (changes: Partial<ClusterMemberView>) => ({ members: [member('a'), member('b'), member('c', changes)] });
+  ({
+    id,
+    state: 'alive',
+    status: 'active',
+    role: 'node',
+    since: '2026-01-01',
+    ...changes,
+  }) as ClusterMemberView;
+const withC = (changes: Partial<ClusterMemberView>) => ({
+  members: [member('a'), member('b'), member('c', changes)],
+});
 const shardOn = (...inSync: string[]) => ({
   shards: [{ shard: 0, owner: 'a', epoch: 1, holders: ['a'], replicas: ['a', 'b'], inSync }],
 });
@@ -35,7 +44,10 @@ async function alertsOf(minutes: number, at: (minute: number) => Minute): Promis
     const { view: changes, metrics = {}, labels = {} } = at(minute);
     registry.clear();
     for (const [name, value] of Object.entries(metrics))
-      new Gauge({ name, help: name, labelNames: Object.keys(labels), registers: [registry] }).set(labels, value);
+      new Gauge({ name, help: name, labelNames: Object.keys(labels), registers: [registry] }).set(
+        labels,
+        value,
+      );
     const controlGroup = { id: 'g', term: 1, voters: ['a', 'b', 'c'] };
     const healthy = { self: 'a', leader: 'a', version: 1, controlGroup, ...withC({}), ...shardOn('a', 'b') };
     const [view, nowMs] = [{ ...healthy, ...changes } as ClusterLayout, minute * 60_000];
@@ -58,7 +70,7 @@ async function alertsOf(minutes: number, at: (minute: number) => Minute): Promis
   return [...found.values()];
 }
 
-test("every error of a node pages after two minutes, unless its code has its own alert, and no note does", async () => {
+test('every error of a node pages after two minutes, unless its code has its own alert, and no note does', async () => {
   const others = [];
   for (const code of Object.keys(problemKinds) as Problem['code'][]) {
     const alerts = await alertsOf(2, () => ({ view: reported(code, 'error') }));
@@ -66,88 +78,137 @@ test("every error of a node pages after two minutes, unless its code has its own
     assert.deepEqual(await alertsOf(15, () => ({ view: reported(code, 'note') })), []);
   }
   assert.deepEqual(others.sort(), [
-    ...['bucket_unavailable', 'certificate_expiring', 'cpu_short', 'disk_slow', 'network_slow', 'no_leader', 'no_quorum'],
+    ...[
+      'bucket_unavailable',
+      'certificate_expiring',
+      'cpu_short',
+      'disk_slow',
+      'network_slow',
+      'no_leader',
+      'no_quorum',
+    ],
     ...['node_demoted', 'node_down', 'node_slow', 'notifications_failing', 'overloaded', 'reload_failed'],
     'rules_failing',
   ]);
 });
 
-const cases: readonly [what: string, minutes: number, at: (minute: number) => Minute, expected: string[]][] = [
-  ['a warning', 20, () => ({ view: reported('clock_offset', 'warning') }), ['Warning clock_offset 15']],
-  ['an overload', 2, () => ({ view: reported('overloaded', 'warning') }), ['Overloaded overloaded 1']],
-  ['an old certificate', 20, () => ({ view: reported('certificate_expiring', 'warning') }), ['CertificateExpiring b 5']],
-  ['a bucket that is down', 20, () => ({ view: reported('bucket_unavailable', 'warning') }), ['BucketUnavailable 10']],
-  ['a running takeover', 60, () => ({ view: reported('takeover_running', 'warning') }), []],
-  ['an upgrade that rests', 1440, () => ({ view: reported('upgrade_pending', 'warning') }), ['Warning upgrade_pending 1440']],
+const cases: readonly [what: string, minutes: number, at: (minute: number) => Minute, expected: string[]][] =
   [
-    'a rollout that stops after an hour',
-    80,
-    (minute) => ({
-      view: { ...reported('settings_mismatch', 'warning'), ...withC({ since: `2027-0${Math.min(6, Math.floor(minute / 10))}` }) },
-    }),
-    ['Warning settings_mismatch 75'],
-  ],
-  ['a dead node', 30, () => ({ view: withC({ state: 'dead' }) }), ['NodeDown node_down c 2', 'TwoNodes 30']],
-  ['maintenance', 60, () => ({ view: withC({ state: 'dead', maintenanceUntil: '2030' }) }), []],
-  ['a replica that stays behind', 30, () => ({ view: shardOn('a') }), ['ReplicasOutOfSync 30']],
-  ['a paused move for balance', 90, () => ({ view: shardOn('a', 'c') }), []],
-  [
-    'a drain that stops moving data',
-    90,
-    (minute) => ({
-      view: { ...shardOn('a', 'c'), ...withC({ status: 'draining' }) },
-      metrics: { torchring_replication_sync_bytes_total: Math.min(minute, 40) },
-    }),
-    ['ReplicasOutOfSync 80'],
-  ],
-  ['too few nodes', 60, () => ({ metrics: { torchring_cluster_nodes_needed: 4 } }), ['NeedsNodes 60']],
-  [
-    'a crash of a worker and a failed compaction',
-    200,
-    (minute) => ({
-      metrics: {
-        torchring_thread_restarts_total: Number(minute >= 3),
-        prometheus_tsdb_compactions_failed_total: Number(minute >= 5),
-      },
-    }),
-    ['WorkerCrashed a 3-18', 'CompactionFailing a 5-185'],
-  ],
-  [
-    'refused samples and failing rules',
-    40,
-    (minute) => ({
-      metrics: {
-        torchring_tsdb_limited_samples_total: Math.min(minute, 20),
-        torchring_rule_evaluations_held_total: Math.min(minute, 20),
-      },
-    }),
-    ['RulesFailing 11-25', 'SamplesRefused 16-25'],
-  ],
-  [
-    'a failed notification after a cancelled one',
-    30,
-    (minute) => ({
-      metrics: { alertmanager_notifications_failed_total: 1 },
-      labels: { integration: 'email', reason: minute < 5 ? 'contextCanceled' : 'other' },
-    }),
-    ['NotificationsFailing email 5-20'],
-  ],
-  [
-    'memory that rises above 80%',
-    30,
-    (minute) => ({ metrics: { process_resident_memory_bytes: 75 + minute, torchring_memory_limit_bytes: 100 } }),
-    ['MemoryHigh a 21'],
-  ],
-  ['a disk that is almost full', 20, () => ({ metrics: { torchring_tsdb_disk_free_bytes: 1e9 } }), ['DiskFillingUp a 15']],
-  ...[30, 100].map((hours): (typeof cases)[number] => [
-    `a disk that fills in ${hours} hours`,
-    400,
-    (minute) => ({ metrics: { torchring_tsdb_disk_free_bytes: (hours - (minute + 1) / 60) * gibibyte } }),
-    hours === 30 ? ['DiskFillingUp a 375'] : [],
-  ]),
-  ['a backlog that stays', 420, () => ({ metrics: { torchring_bucket_pending_bytes: 9 } }), ['BucketBacklog a 420']],
-  ['a backlog that shrinks', 500, (minute) => ({ metrics: { torchring_bucket_pending_bytes: 999 - minute } }), []],
-];
+    ['a warning', 20, () => ({ view: reported('clock_offset', 'warning') }), ['Warning clock_offset 15']],
+    ['an overload', 2, () => ({ view: reported('overloaded', 'warning') }), ['Overloaded overloaded 1']],
+    [
+      'an old certificate',
+      20,
+      () => ({ view: reported('certificate_expiring', 'warning') }),
+      ['CertificateExpiring b 5'],
+    ],
+    [
+      'a bucket that is down',
+      20,
+      () => ({ view: reported('bucket_unavailable', 'warning') }),
+      ['BucketUnavailable 10'],
+    ],
+    ['a running takeover', 60, () => ({ view: reported('takeover_running', 'warning') }), []],
+    [
+      'an upgrade that rests',
+      1440,
+      () => ({ view: reported('upgrade_pending', 'warning') }),
+      ['Warning upgrade_pending 1440'],
+    ],
+    [
+      'a rollout that stops after an hour',
+      80,
+      (minute) => ({
+        view: {
+          ...reported('settings_mismatch', 'warning'),
+          ...withC({ since: `2027-0${Math.min(6, Math.floor(minute / 10))}` }),
+        },
+      }),
+      ['Warning settings_mismatch 75'],
+    ],
+    [
+      'a dead node',
+      30,
+      () => ({ view: withC({ state: 'dead' }) }),
+      ['NodeDown node_down c 2', 'TwoNodes 30'],
+    ],
+    ['maintenance', 60, () => ({ view: withC({ state: 'dead', maintenanceUntil: '2030' }) }), []],
+    ['a replica that stays behind', 30, () => ({ view: shardOn('a') }), ['ReplicasOutOfSync 30']],
+    ['a paused move for balance', 90, () => ({ view: shardOn('a', 'c') }), []],
+    [
+      'a drain that stops moving data',
+      90,
+      (minute) => ({
+        view: { ...shardOn('a', 'c'), ...withC({ status: 'draining' }) },
+        metrics: { torchring_replication_sync_bytes_total: Math.min(minute, 40) },
+      }),
+      ['ReplicasOutOfSync 80'],
+    ],
+    ['too few nodes', 60, () => ({ metrics: { torchring_cluster_nodes_needed: 4 } }), ['NeedsNodes 60']],
+    [
+      'a crash of a worker and a failed compaction',
+      200,
+      (minute) => ({
+        metrics: {
+          torchring_thread_restarts_total: Number(minute >= 3),
+          prometheus_tsdb_compactions_failed_total: Number(minute >= 5),
+        },
+      }),
+      ['WorkerCrashed a 3-18', 'CompactionFailing a 5-185'],
+    ],
+    [
+      'refused samples and failing rules',
+      40,
+      (minute) => ({
+        metrics: {
+          torchring_tsdb_limited_samples_total: Math.min(minute, 20),
+          torchring_rule_evaluations_held_total: Math.min(minute, 20),
+        },
+      }),
+      ['RulesFailing 11-25', 'SamplesRefused 16-25'],
+    ],
+    [
+      'a failed notification after a cancelled one',
+      30,
+      (minute) => ({
+        metrics: { alertmanager_notifications_failed_total: 1 },
+        labels: { integration: 'email', reason: minute < 5 ? 'contextCanceled' : 'other' },
+      }),
+      ['NotificationsFailing email 5-20'],
+    ],
+    [
+      'memory that rises above 80%',
+      30,
+      (minute) => ({
+        metrics: { process_resident_memory_bytes: 75 + minute, torchring_memory_limit_bytes: 100 },
+      }),
+      ['MemoryHigh a 21'],
+    ],
+    [
+      'a disk that is almost full',
+      20,
+      () => ({ metrics: { torchring_tsdb_disk_free_bytes: 1e9 } }),
+      ['DiskFillingUp a 15'],
+    ],
+    ...[30, 100].map((hours): (typeof cases)[number] => [
+      `a disk that fills in ${hours} hours`,
+      400,
+      (minute) => ({ metrics: { torchring_tsdb_disk_free_bytes: (hours - (minute + 1) / 60) * gibibyte } }),
+      hours === 30 ? ['DiskFillingUp a 375'] : [],
+    ]),
+    [
+      'a backlog that stays',
+      420,
+      () => ({ metrics: { torchring_bucket_pending_bytes: 9 } }),
+      ['BucketBacklog a 420'],
+    ],
+    [
+      'a backlog that shrinks',
+      500,
+      (minute) => ({ metrics: { torchring_bucket_pending_bytes: 999 - minute } }),
+      [],
+    ],
+  ];
 
 for (const [what, minutes, at, expected] of cases)
   test(`${what} fires [${expected}]`, async () => assert.deepEqual(await alertsOf(minutes, at), expected));

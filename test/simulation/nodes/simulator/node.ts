@@ -255,7 +255,17 @@ export class VirtualNode {
       stops[index] = await this.#startWorker(index, system, workers, deps);
       services.applier.tellAll(workers.get(index));
     };
-    this.#life = { process: clock, cluster, workers, registry, services, transfer, remote, restartWorker, stop };
+    this.#life = {
+      process: clock,
+      cluster,
+      workers,
+      registry,
+      services,
+      transfer,
+      remote,
+      restartWorker,
+      stop,
+    };
     this.#parts.log(`${this.id} starts`);
     if (this.#config !== files) await this.reload({});
   }

@@ -37,7 +37,8 @@ async function pagesIn(minutes: number, { cluster, sent }: RulesScene): Promise<
     .sort();
 }
 
-const reporterOf = ({ cluster }: RulesScene): VirtualNode => cluster.node(cluster.table.shards[0]?.owner ?? '');
+const reporterOf = ({ cluster }: RulesScene): VirtualNode =>
+  cluster.node(cluster.table.shards[0]?.owner ?? '');
 const report = (node: VirtualNode, code: ProblemCode, severity: 'warning' | 'error'): void =>
   node.cluster?.problems.report({ code, severity, message: 'A test' });
 
@@ -68,7 +69,10 @@ for (const fault of ['killed', 'unreachable'] as const) {
         if (fault === 'killed') node.kill();
         else node.killContainer();
       const pages = await pagesIn(3.25, scene);
-      for (const page of ['TorchringNoLeader', ...victims.map(({ id }) => `TorchringNodeDown node_down ${id}`)])
+      for (const page of [
+        'TorchringNoLeader',
+        ...victims.map(({ id }) => `TorchringNodeDown node_down ${id}`),
+      ])
         assert.ok(pages.includes(page), `${page} is not among ${pages}`);
       assert.match(pages.join(), /TorchringError data_unavailable/);
       assert.deepEqual(await pagesIn(5, scene), []);
@@ -111,25 +115,35 @@ test('the restart of a single node pages nobody, and a lasting warning pages onc
   }));
 
 test('a flag turns an alert off, and a rule of its name does so only while the nodes are scraped', () => {
-  const rules = JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'TorchringError', expr: 'none' }] }] });
-  return run({ nodes: 1, rules, flags: { 'alerts.builtin.disable': 'TorchringOverloaded' } }, async (scene) => {
-    const { node } = scene;
-    await scene.save({ name: 'g', rules: [{ alert: 'TorchringReloadFailed', expr: 'none' }] }, { tenant: 'shop' });
-    report(node, 'overloaded', 'warning');
-    report(node, 'reload_failed', 'warning');
-    report(node, 'discovery_failed', 'error');
-    const pages: string[] = [];
-    for (let minute = 0; minute < 5; minute++) {
-      await node.scrapeOwnMetrics();
-      pages.push(...(await pagesIn(1, scene)));
-    }
-    assert.deepEqual(pages, ['TorchringReloadFailed']);
-    assert.deepEqual(await pagesIn(2.5, scene), [`TorchringError discovery_failed ${node.id}`]);
+  const rules = JSON.stringify({
+    groups: [{ name: 'g', rules: [{ alert: 'TorchringError', expr: 'none' }] }],
   });
+  return run(
+    { nodes: 1, rules, flags: { 'alerts.builtin.disable': 'TorchringOverloaded' } },
+    async (scene) => {
+      const { node } = scene;
+      await scene.save(
+        { name: 'g', rules: [{ alert: 'TorchringReloadFailed', expr: 'none' }] },
+        { tenant: 'shop' },
+      );
+      report(node, 'overloaded', 'warning');
+      report(node, 'reload_failed', 'warning');
+      report(node, 'discovery_failed', 'error');
+      const pages: string[] = [];
+      for (let minute = 0; minute < 5; minute++) {
+        await node.scrapeOwnMetrics();
+        pages.push(...(await pagesIn(1, scene)));
+      }
+      assert.deepEqual(pages, ['TorchringReloadFailed']);
+      assert.deepEqual(await pagesIn(2.5, scene), [`TorchringError discovery_failed ${node.id}`]);
+    },
+  );
 });
 
 test('a rule of the same name does not keep the survivor of an outage from paging', () => {
-  const rules = JSON.stringify({ groups: [{ name: 'g', rules: [{ alert: 'TorchringNoLeader', expr: 'none' }] }] });
+  const rules = JSON.stringify({
+    groups: [{ name: 'g', rules: [{ alert: 'TorchringNoLeader', expr: 'none' }] }],
+  });
   return run({ rules }, async (scene) => {
     const [survivor, ...victims] = scene.cluster.nodes as [VirtualNode, ...VirtualNode[]];
     for (const node of victims) node.kill();

@@ -54,7 +54,8 @@ export class Complaints {
   noteOwnPages(): void {
     const { day, pages } = this.#fleet;
     for (const { atMs, alerts } of pages) {
-      if (day.events.some((event) => ['kill', 'crashes'].includes(event.kind) && event.atMs <= atMs)) continue;
+      if (day.events.some((event) => ['kill', 'crashes'].includes(event.kind) && event.atMs <= atMs))
+        continue;
       for (const { labels } of alerts.filter((alert) => alert.labels['alertname']?.startsWith('Torchring'))) {
         const { alertname = '', code = codesOfAlerts[alertname] ?? alertname } = labels;
         if (!this.#followsFromDay(code, atMs))
