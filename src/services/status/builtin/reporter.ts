@@ -169,7 +169,8 @@ export class Reporter {
     const { cluster, calls } = this.#deps;
     const nodes = cluster.members
       .all()
-      .flatMap(({ state, meta: { id } }) => (state === 'alive' && this.#hasReadings(id) ? id : []));
+      .flatMap(({ state, meta: { id } }) => (state === 'alive' && this.#hasReadings(id) ? id : []))
+      .sort();
     const all = await Promise.all(
       nodes.map((node) => calls.node(node, readingsCall, watchedMetrics, { signal }).catch(() => undefined)),
     );
