@@ -31,6 +31,16 @@ test('an alert without `for` fires at once and is written as ALERTS and ALERTS_F
   ]);
 });
 
+test('an alert has no type or unit label, whether its series or its rule has one', async () => {
+  const world = new RuleWorld();
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Down', labels: { __unit__: 'ratio' } })]));
+  world.answers.set('up == 0', vector([{ __name__: 'up', __type__: 'gauge', instance: 'a' }, 0]));
+  assert.deepEqual(states(await world.at(group, minute)), [
+    'ALERTS{alertname="Down", alertstate="firing", instance="a"}@60000=1',
+  ]);
+  assert.deepEqual(world.sent[0]?.labels, { alertname: 'Down', instance: 'a' });
+});
+
 test('with `for` an alert is pending, then firing, and the old state goes stale', async () => {
   const world = new RuleWorld();
   const group = world.group(groupConfig([ruleConfig({ alert: 'Down', forMs: 2 * minute })]));

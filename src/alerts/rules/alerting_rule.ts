@@ -11,7 +11,7 @@ import {
   Pace,
   type ReadBudget,
 } from '../../lib/base/index.ts';
-import { Labels, LabelsBuilder, metricNameLabel } from '../../lib/model/index.ts';
+import { Labels, LabelsBuilder, metadataLabels, metricNameLabel } from '../../lib/model/index.ts';
 import {
   type CompiledTemplate,
   compileTemplate,
@@ -400,8 +400,9 @@ export class AlertingRule {
   }
 
   async #labels(sample: VectorSample, expand: Expand): Promise<Labels> {
-    const builder = new LabelsBuilder(sample.labels).delete(metricNameLabel);
+    const builder = new LabelsBuilder(sample.labels);
     for (const text of this.#labelTexts) builder.set(text.name, await expand(text));
+    for (const name of metadataLabels) builder.delete(name);
     const labels = builder.set(alertNameLabel, this.name).labels();
     return this.#options.confine?.(labels) ?? labels;
   }

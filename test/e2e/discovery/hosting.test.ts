@@ -55,11 +55,11 @@ test('Hetzner and DigitalOcean', async (context) => {
   // Added to Prometheus after the release that the tests compare with.
   const newer = / (hcloud_location=fsn1 hcloud_location_network_zone=eu-central|robot_datacenter=nbg1-dc1)/;
   assert.deepEqual(
-    own.map((one) => [one.split(' ')[0], newer.test(one)]),
+    own.map((one) => [/^\S+:\d+/.exec(one)?.[0], newer.test(one)]),
     [
       ['127.0.1.4:80', false],
       ['127.0.1.1:80', true],
-      ['', true],
+      [undefined, true],
       ['127.0.1.3:9100', true],
     ],
   );
@@ -71,7 +71,7 @@ test('Hetzner and DigitalOcean', async (context) => {
       hetzner_sd_configs: hetzner.map((section) => ({ ...settings, ...section })),
     });
     // Before 3.17, Prometheus wrote `<nil>` for a missing address.
-    const corrected = real.map((one) => one.replace(/^<nil>:80| \w+=<nil>/g, ''));
+    const corrected = real.map((one) => one.replace(/^<nil>:80 | \w+=<nil>/g, ''));
     assert.deepEqual(own.map((one) => one.replace(newer, '')).sort(), corrected.sort());
   });
 });
