@@ -31,7 +31,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/storage/policy': ['src/lib/config', 'src/lib/promql'],
   'src/collect/scrape': ['src/lib/http'],
   'src/collect/discovery': ['src/lib/http'],
-  'src/server/dashboards': [],
+  'src/server/dashboards': ['src/lib/model'],
   'src/collect/staleness': ['src/lib/model', 'src/lib/runtime'],
   'src/lib/template': ['src/lib/config'],
   'src/alerts/rules': ['src/lib/config', 'src/lib/promql', 'src/lib/template'],
@@ -143,9 +143,10 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
 
 /**
  * Additional entry points, with re-exports like index.ts, for what the control thread needs from a module that runs
- * in workers. Through the index it would load hundreds of files that it never runs.
+ * in workers. Through the index it would load hundreds of files that it never runs. Likewise for code that runs in the browser.
  */
 export const extraEntryPoints: readonly string[] = [
+  'src/lib/model/browser.ts',
   'src/formats/remote/settings.ts',
   'src/collect/scrape/settings.ts',
 ];

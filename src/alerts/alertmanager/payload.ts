@@ -1,5 +1,5 @@
 /** The notification's data as receivers get it: Alertmanager's webhook message, version 4. */
-import { formatGoTime } from '../../lib/model/index.ts';
+import { formatGoTime, quoteMeta } from '../../lib/model/index.ts';
 import type { NotifiedAlert, NotifyReason } from './notification_log.ts';
 
 export interface AlertPayload {
@@ -49,11 +49,6 @@ function common(records: readonly Readonly<Record<string, string>>[]): Record<st
   return Object.fromEntries(shared);
 }
 
-/** Alertmanager puts the receiver's name through regexp.QuoteMeta, and receivers have come to expect it. */
-function quoteMeta(text: string): string {
-  return text.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&');
-}
-
 function alertPayload(alert: NotifiedAlert): AlertPayload {
   return {
     status: alert.endsAtMs === undefined ? 'firing' : 'resolved',
@@ -74,6 +69,7 @@ export function notificationPayload(
 ): NotificationPayload {
   const kept = alertsMax > 0 ? input.alerts.slice(0, alertsMax) : input.alerts;
   return {
+    // Alertmanager puts the receiver's name through regexp.QuoteMeta, and receivers have come to expect it.
     receiver: quoteMeta(input.receiver),
     status: kept.some((alert) => alert.endsAtMs === undefined) ? 'firing' : 'resolved',
     alerts: kept.map(alertPayload),

@@ -138,6 +138,7 @@ export {
 } from './policy/series_scope.ts';
 export { AnchoredRegex } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
+export { quoteMeta } from './regex/quote_meta.ts';
 export { expandedSize } from './regex/size.ts';
 export {
   foldedSeries,

@@ -33,7 +33,7 @@ function files(contents: Readonly<Record<string, string>>): FileReader {
       return text === undefined ? Promise.reject(new Error(`no ${path}`)) : Promise.resolve(text);
     },
     glob: (pattern) => {
-      const expression = new RegExp(`^${pattern.replaceAll('.', '\\.').replaceAll('*', '[^/]*')}$`);
+      const expression = new RegExp(`^${pattern.split('*').map(RegExp.escape).join('[^/]*')}$`);
       return Promise.resolve(Object.keys(contents).filter((path) => expression.test(path)));
     },
   };

@@ -32,8 +32,6 @@ export const instantAt = (timeMs: number): Range => ({
 
 export const selectorText = (matchers: readonly (Matcher | string)[]): string => `{${matchers.join(', ')}}`;
 
-export const escapedForRegexp = (text: string): string => text.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&');
-
 function seriesOf(value: QueryValue): readonly MatrixSeries[] {
   if (value.type === 'matrix') return value.series;
   if (value.type === 'string') return [];

@@ -4,6 +4,7 @@ import {
   type AccessEntry,
   type MatcherSpec,
   MatchType,
+  quoteMeta,
   type RuleAuthor,
   type SeriesScope,
 } from '../../lib/model/index.ts';
@@ -174,6 +175,6 @@ function tenantMatcher(name: string, tenants: readonly string[]): MatcherSpec {
   return {
     type: MatchType.Regexp,
     name,
-    value: tenants.map((one) => one.replace(/[.*()]/g, '\\$&')).join('|'),
+    value: tenants.map(quoteMeta).join('|'),
   };
 }

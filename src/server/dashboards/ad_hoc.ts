@@ -1,5 +1,5 @@
 /** Ad hoc filters: label matchers that are added to every selector of a query. */
-import { inRegex } from './interpolate.ts';
+import { quoteMeta } from '../../lib/model/browser.ts';
 import { type Fields, textOf } from './json.ts';
 
 const escapes = { '|': '__gfp__', ',': '__gfc__', '#': '__gfh__' };
@@ -25,7 +25,7 @@ export function filterMatcher(parameter: string): string {
     .map((part) => unescaped(part.replace(/,.*/s, '')));
   const name = /^[a-z_]\w*$/i.test(key) ? key : JSON.stringify(key);
   if (operator !== '=|' && operator !== '!=|') return name + operator + JSON.stringify(values[0] ?? '');
-  return `${name}${operator[0]}~${JSON.stringify(values.map(inRegex).join('|'))}`;
+  return `${name}${operator[0]}~${JSON.stringify(values.map(quoteMeta).join('|'))}`;
 }
 
 const tokenPattern = /"(?:[^"\\]|\\.)*"?|'(?:[^'\\]|\\.)*'?|`[^`]*`?|#.*|[\p{L}\w:.$]+|\S/gu;

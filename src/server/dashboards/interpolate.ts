@@ -1,4 +1,5 @@
 /** Replaces variables in queries, titles and links as Grafana does. */
+import { quoteMeta } from '../../lib/model/browser.ts';
 
 export interface Value {
   readonly values: readonly string[];
@@ -38,7 +39,6 @@ export const unknownFormatsIn = (text: string): string[] =>
   );
 
 const inString = (text: string): string => text.replace(/[\\"]/g, '\\$&');
-export const inRegex = (text: string): string => text.replace(/[\\^$*+?.()|[\]{}]/g, '\\$&');
 const inUrl = (text: string): string => encodeURIComponent(text.toWellFormed());
 const inHtml = (text: string): string => text.replace(/[&<>"']/g, (char) => `&#${char.charCodeAt(0)};`);
 const anyOf = (texts: readonly string[]): string =>
@@ -58,12 +58,12 @@ function formatted(name: string, value: Value, format: string): string {
       : inUrl(selected.join(','));
   if (escaping === 'raw' || format === 'raw' || format === 'csv') return values.join(',');
   if (format === 'pipe') return values.join('|');
-  if (format === 'regex') return anyOf(values.map(inRegex));
+  if (format === 'regex') return anyOf(values.map(quoteMeta));
   if (format === 'glob') return values.length > 1 ? `{${values.join(',')}}` : values.join('');
   if (format === 'json') return JSON.stringify(escaping === 'regex' ? values : values[0]);
   if (format === 'doublequote') return values.map((one) => `"${inString(one)}"`).join(',');
   if (format === 'singlequote') return values.map((one) => `'${one.replaceAll("'", "\\'")}'`).join(',');
-  return anyOf(values.map((one) => inString(escaping === 'regex' ? inRegex(one) : one)));
+  return anyOf(values.map((one) => inString(escaping === 'regex' ? quoteMeta(one) : one)));
 }
 
 /** Variables that repeat each other grow exponentially. */

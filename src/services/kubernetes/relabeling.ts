@@ -1,10 +1,10 @@
 /** Builds the entries of `relabel_configs`. */
+import { quoteMeta } from '../../lib/model/index.ts';
 import type { Json, Spec } from './spec.ts';
 
 export type LabeledKind = 'pod' | 'service' | 'ingress';
 
 const sanitized = (name: string): string => name.replaceAll(/[^a-zA-Z0-9_]/g, '_');
-const literal = (text: string): string => text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
 
 export const meta = (name: string): string => `__meta_kubernetes_${sanitized(name)}`;
 
@@ -27,7 +27,7 @@ export function copyObjectLabel(kind: LabeledKind, name: string, to: string = sa
 export function selectorFilters(kind: LabeledKind, selector: Spec): Json[] {
   const present = (key: string): string => meta(`${kind}_labelpresent_${key}`);
   const byValue = (action: 'keep' | 'drop', key: string, values: string[]): Json =>
-    filter(action, [meta(`${kind}_label_${key}`), present(key)], `(${values.map(literal).join('|')});true`);
+    filter(action, [meta(`${kind}_label_${key}`), present(key)], `(${values.map(quoteMeta).join('|')});true`);
   const labels = Object.entries(selector.stringMap('matchLabels'));
   const expressions = selector.objects('matchExpressions').map((expression) => {
     const key = expression.requiredString('key');

@@ -1,6 +1,6 @@
 /** Tells an import which series both systems produce, and selects the others. */
 import { alertsForStateMetric, alertsMetric, scheduleOf } from '../../alerts/rules/index.ts';
-import { metricNameLabel, quoteGo } from '../../lib/model/index.ts';
+import { metricNameLabel, quoteGo, quoteMeta } from '../../lib/model/index.ts';
 import type { OwnConfig } from './deps.ts';
 import type { TakeoverState } from './machine/state.ts';
 import type { RuleSchedule } from './thread/seam.ts';
@@ -43,8 +43,7 @@ export function seamSettings(
   };
 }
 
-const anyOf = (values: readonly string[]): string =>
-  quoteGo(values.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|'));
+const anyOf = (values: readonly string[]): string => quoteGo(values.map(quoteMeta).join('|'));
 
 /** Selects the series of jobs that Prometheus does not scrape, and these metrics of the others. */
 export function unscrapedSelectors(

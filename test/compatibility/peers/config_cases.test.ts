@@ -87,7 +87,7 @@ for (const { kind, folder, project, testData, judge } of kinds) {
       };
       const options = { syntaxOnly: true, compatibility: '3.5', enabledFeatures: [] } as const;
       const isAccepted = (await runCheck(kind, [file], options, output)) === 0;
-      const hasLine = new RegExp(`${basename(file).replaceAll('.', '\\.')}:[1-9][0-9]*: `).test(said);
+      const hasLine = new RegExp(`${RegExp.escape(basename(file))}:[1-9][0-9]*: `).test(said);
       if (isAccepted !== isValid) differences.push(`${file} is ${isValid ? 'valid' : 'invalid'}: ${said}`);
       else if (!isAccepted && !hasLine) differences.push(`${file} is refused without a line: ${said}`);
     }

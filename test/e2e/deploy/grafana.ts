@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { waitMs } from '../../../src/lib/base/testing/until.ts';
+import { quoteMeta } from '../../../src/lib/model/index.ts';
 
 export interface Dashboard {
   readonly uid: string;
@@ -91,7 +92,7 @@ async function resolveVariables(
     const [first] = await api<string[]>(url, 'GET', `label/${label}/values`, parameters);
     if (first === undefined) throw new Error(`$${name} has no value`);
     // Grafana escapes the values of a multi-value variable for a regular expression inside a string.
-    const selected = allValue === undefined ? first : first.replace(/[$^*{}[\]+?.()|]/g, '\\\\$&');
+    const selected = allValue === undefined ? first : quoteMeta(first).replaceAll('\\', '\\\\');
     values.set(name, selection === 'all' ? (allValue ?? selected) : selected);
   }
   return values;

@@ -1,10 +1,10 @@
-import { inRegex } from '../../../src/server/dashboards/interpolate.ts';
+import { quoteMeta } from '../../../src/lib/model/browser.ts';
 import { quoteName } from './matchers.ts';
 
 /** The YAML of a relabeling list that drops the series with all of these labels. */
 export function dropRule(field: string, labels: { name: string; value: string }[]): string {
   const names = labels.map(({ name }) => quoteName(name)).join(', ');
-  const regex = labels.map(({ value }) => inRegex(value)).join(';');
+  const regex = labels.map(({ value }) => quoteMeta(value)).join(';');
   return `${field}:\n  - source_labels: [${names}]\n    regex: ${JSON.stringify(regex)}\n    action: drop`;
 }
 

@@ -1,4 +1,4 @@
-import { inRegex } from '../../../src/server/dashboards/interpolate.ts';
+import { quoteMeta } from '../../../src/lib/model/browser.ts';
 import type { Labels, Matcher } from '../api/types.ts';
 
 export const quoteName = (name: string) => (/^[a-zA-Z_]\w*$/.test(name) ? name : quote(name));
@@ -127,6 +127,6 @@ export const isSubset = (part: Labels, whole: Labels) =>
 
 export function oneOf(name: string, values: string[]): Matcher {
   if (values.length === 1) return equals(name, values[0] ?? '');
-  const value = values.map(inRegex).join('|');
+  const value = values.map(quoteMeta).join('|');
   return { name, value, isEqual: true, isRegex: true };
 }

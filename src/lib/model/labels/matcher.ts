@@ -4,6 +4,7 @@
  */
 
 import { AnchoredRegex } from '../regex/anchored_regex.ts';
+import { quoteMeta } from '../regex/quote_meta.ts';
 import { quoteGo } from '../text/quote.ts';
 import { type Labels, metricNameLabel } from './labels.ts';
 import { isValidLabelName } from './names.ts';
@@ -42,7 +43,7 @@ export class Matcher {
   static oneOf(name: string, values: ReadonlySet<string>): Matcher {
     const setMatches = [...values];
     if (setMatches.length === 1) return new Matcher(MatchType.Equal, name, setMatches.join(), undefined);
-    const pattern = setMatches.map((value) => value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|');
+    const pattern = setMatches.map(quoteMeta).join('|');
     return new Matcher(MatchType.Regexp, name, pattern, { setMatches, test: (value) => values.has(value) });
   }
 

@@ -8,9 +8,10 @@ import {
   MatchType,
   metadataLabels,
   metricNameLabel,
+  quoteMeta,
 } from '../../../lib/model/index.ts';
 import type { MatrixSeries } from '../../promql/index.ts';
-import { escapedForRegexp, type Reader, selectorText } from '../reader.ts';
+import { type Reader, selectorText } from '../reader.ts';
 import type { Change, Measure, Range } from '../types.ts';
 import { stepsOf, timeOf } from './grid.ts';
 import { type ChangedPart, changedParts, type Row } from './parts.ts';
@@ -77,7 +78,7 @@ function matchersOf(labels: ChangedPart['labels']): Matcher[] {
   return Array.from(labels, ([name, values]) =>
     values.length === 1
       ? Matcher.create(MatchType.Equal, name, values[0] as string)
-      : Matcher.create(MatchType.Regexp, name, values.map(escapedForRegexp).join('|')),
+      : Matcher.create(MatchType.Regexp, name, values.map(quoteMeta).join('|')),
   );
 }
 

@@ -1,8 +1,7 @@
 /** Corrects a matcher that was meant to select several values. */
 
 import { extendsText } from '../../../lib/base/index.ts';
-import { Matcher, MatchType } from '../../../lib/model/index.ts';
-import { escapedForRegexp } from '../reader.ts';
+import { Matcher, MatchType, quoteMeta } from '../../../lib/model/index.ts';
 
 /** The matcher with `=~`, if the pattern is valid and matches one of the values. */
 export function asPattern(label: string, pattern: string, values: readonly string[]): Matcher | undefined {
@@ -21,7 +20,7 @@ function* attempts(
   if (type === MatchType.Equal) {
     yield [value, 'A regular expression needs =~ instead of =.'];
     const longer = values.filter((one) => extendsText(one, value));
-    const beginnings = new Set(longer.map((one) => `${escapedForRegexp(one.slice(0, value.length + 1))}.*`));
+    const beginnings = new Set(longer.map((one) => `${quoteMeta(one.slice(0, value.length + 1))}.*`));
     if (longer.length > 1) yield [[...beginnings].join('|'), `${longer.length} values begin with it.`];
   } else if (type === MatchType.Regexp) {
     const inner = value.includes('|') ? `(${value})` : value;

@@ -1,5 +1,5 @@
 /** The matchers for the targets of a finding, and for the silences of its alerts. */
-import { inRegex } from '../../../../src/server/dashboards/interpolate.ts';
+import { quoteMeta } from '../../../../src/lib/model/browser.ts';
 import { hostLabel } from '../../../../src/services/status/findings/types.ts';
 import type { Labels, Matcher } from '../../api/types.ts';
 import { compileFilter, equals, formatMatchers, labelValue, matchersOf, oneOf } from '../../lib/matchers.ts';
@@ -8,7 +8,7 @@ import { commonLabels } from '../alerts/merge_alerts.ts';
 const findingMatchers = (labels: Labels): Matcher[] =>
   Object.entries(labels).map(([name, value]) =>
     name === hostLabel
-      ? { ...equals('instance', `${inRegex(value)}:[0-9]+`), isRegex: true }
+      ? { ...equals('instance', `${quoteMeta(value)}:[0-9]+`), isRegex: true }
       : equals(name, value),
   );
 

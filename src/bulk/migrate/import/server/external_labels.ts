@@ -2,7 +2,7 @@
  * Prometheus adds its external labels to each series of a remote read that lacks a label of that name. An import removes
  * them, so that the series continue in those that the cluster scrapes.
  */
-import { type Labels, Matcher, MatchType } from '../../../../lib/model/index.ts';
+import { type Labels, Matcher, MatchType, quoteMeta } from '../../../../lib/model/index.ts';
 
 export type ExternalLabels = Readonly<Record<string, string>>;
 
@@ -40,5 +40,5 @@ export function seriesClasses(external: ExternalLabels, ambiguous: ReadonlySet<s
 /** Prometheus reads `cluster="eu"` as `cluster=""` if that is an external label. It leaves a regular expression as it is. */
 export function onOwnLabel(matcher: Matcher): Matcher {
   if (matcher.type !== MatchType.Equal || matcher.value === '') return matcher;
-  return Matcher.create(MatchType.Regexp, matcher.name, matcher.value.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&'));
+  return Matcher.create(MatchType.Regexp, matcher.name, quoteMeta(matcher.value));
 }

@@ -1,6 +1,6 @@
 /** Regular expressions on the metric name, which select the metrics that no list has named. */
 import type { TimeRange } from '../../../../formats/prometheus_files/index.ts';
-import { Matcher, MatchType, metricNameLabel } from '../../../../lib/model/index.ts';
+import { Matcher, MatchType, metricNameLabel, quoteMeta } from '../../../../lib/model/index.ts';
 import type { Protocol } from './protocol.ts';
 import { SourceError } from './source_error.ts';
 
@@ -47,7 +47,7 @@ export function otherNames(names: readonly string[]): Matcher[][] {
   return sections.map((section, i) => [
     onName(MatchType.Regexp, starts[i] as string),
     ...starts.slice(i + 1, i + 2).map((next) => onName(MatchType.NotRegexp, next)),
-    onName(MatchType.NotRegexp, section.map((name) => name.replace(/[\\.+*?()|[\]{}^$]/g, '\\$&')).join('|')),
+    onName(MatchType.NotRegexp, section.map(quoteMeta).join('|')),
   ]);
 }
 
