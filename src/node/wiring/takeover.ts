@@ -1,13 +1,14 @@
 /** Wires `--take-over`. */
 import { join } from 'node:path';
 import { targetsCall } from '../../actors/index.ts';
-import { CodedError } from '../../lib/base/index.ts';
+import { CodedError, unlimitedMemory } from '../../lib/base/index.ts';
 import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
 import type { Capacity } from '../../services/capacity/index.ts';
 import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import {
   type ImportDeps,
+  ImportMemory,
   ImportThread,
   InheritedDirectory,
   prometheusModifiedMs,
@@ -83,6 +84,7 @@ export function wireTakeover(
 ): Takeover {
   const { cluster, calls, entrances, flags, settings, clock, log } = context;
   const temporaryDirectory = join(settings.dataPath, 'takeover');
+  const memory = new ImportMemory(context.memory ?? unlimitedMemory, clock);
   const admitted = (request: Uint8Array): Promise<Uint8Array> =>
     entrances.transfers.pass({ source: 'takeover', cost: request.length }, transferWaitMsMax, undefined, () =>
       transfer(request),
@@ -101,7 +103,7 @@ export function wireTakeover(
     store: new StateStore(cluster.raft),
     isShadow: flags.isShadow,
     newThread: (use) =>
-      new ImportThread({ ...use, server: servers.settings, version, temporaryDirectory }, admitted),
+      new ImportThread({ ...use, server: servers.settings, version, temporaryDirectory }, admitted, memory),
     config: () => ownConfig(applier, flags),
     targets: async () => {
       const { results, warnings } = await calls.all(targetsCall, { isBrief: true }, { nodes: alive() });

@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { Worker } from 'node:worker_threads';
 import { CodedError, errorText } from '../../lib/base/index.ts';
+import type { ImportMemory } from './import_memory.ts';
 import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './thread/messages.ts';
 
 const entry = new URL('./thread/takeover_thread.ts', import.meta.url);
@@ -13,12 +14,18 @@ interface Running extends Pick<PromiseWithResolvers<unknown>, 'resolve' | 'rejec
 export class ImportThread {
   readonly #settings: ThreadSettings;
   readonly #transfer: (request: Uint8Array) => Promise<Uint8Array>;
+  readonly #memory: ImportMemory;
   readonly #running = new Map<number, Running>();
   #worker: Worker | undefined;
   #lastId = 0;
 
-  constructor(settings: ThreadSettings, transfer: (request: Uint8Array) => Promise<Uint8Array>) {
+  constructor(
+    settings: ThreadSettings,
+    transfer: (request: Uint8Array) => Promise<Uint8Array>,
+    memory: ImportMemory,
+  ) {
     this.#settings = settings;
+    this.#memory = memory;
     this.#transfer = transfer;
   }
 
@@ -29,25 +36,41 @@ export class ImportThread {
     onProgress?: (progress: CopyProgress) => void,
   ): ReturnType<Tasks[Name]> {
     const done = new Promise((resolve, reject) => {
-      this.#worker ??= this.#start();
       const id = ++this.#lastId;
       this.#running.set(id, { resolve, reject, onProgress });
-      this.#worker.postMessage({ type: 'task', id, name, request } satisfies ToThread);
+      this.#post(id, name, request).catch((error: unknown) => {
+        this.#running.delete(id);
+        reject(error);
+      });
     });
     return done as ReturnType<Tasks[Name]>;
   }
 
   /** Ends the thread, which frees its memory and fails its tasks. A later task starts another. */
   stop(reason = 'the import was interrupted'): void {
-    void this.#worker?.terminate();
+    const worker = this.#worker;
+    void worker?.terminate().finally(() => this.#memory.release(worker));
     this.#worker = undefined;
     for (const { reject } of this.#running.values()) reject(new Error(reason));
     this.#running.clear();
   }
 
+  async #post(id: number, name: keyof Tasks, request: unknown): Promise<void> {
+    while (this.#worker === undefined && this.#settings.isBulk && this.#memory.isTaken) {
+      await this.#memory.turn();
+      if (!this.#running.has(id)) return;
+    }
+    this.#worker ??= this.#start();
+    const memoryShare = this.#memory.share;
+    this.#worker.postMessage({ type: 'task', id, name, request, memoryShare } satisfies ToThread);
+  }
+
   #start(): Worker {
+    const { isBulk } = this.#settings;
+    if (isBulk) this.#memory.assertRoom();
     mkdirSync(this.#settings.temporaryDirectory, { recursive: true });
     const worker = new Worker(entry, { name: 'takeover', workerData: this.#settings });
+    if (isBulk) this.#memory.take(worker);
     worker.on('message', (message: FromThread) => this.#receive(message, worker));
     worker.on('error', (error) => {
       if (this.#worker === worker) this.stop(errorText(error));
@@ -73,6 +96,7 @@ export class ImportThread {
   /** With the statuses of the HTTP route, so that the client retries what the import command would. */
   async #respond(request: Uint8Array): Promise<{ status: number; body: Uint8Array }> {
     try {
+      if (this.#settings.isBulk) await this.#memory.pause();
       return { status: 200, body: await this.#transfer(request) };
     } catch (error) {
       const status = error instanceof CodedError && error.code === 'bad_data' ? 400 : 503;

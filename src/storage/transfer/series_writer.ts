@@ -32,6 +32,8 @@ export interface WriterOptions {
   readonly onProgress?: (counts: WriteCounts) => void;
   /** Stores nothing; `added` counts the samples that an in-sync replica lacks. */
   readonly isCheckOnly?: boolean;
+  /** From 0 to 1: the writer makes smaller blocks and sends fewer at once, to take this share of its usual memory. */
+  readonly memoryShare?: number;
 }
 
 export interface WriteTarget extends Pick<ClusterInfo, 'nowMs' | 'retentionMs'> {
@@ -47,7 +49,6 @@ interface Pending extends BlockSpan {
   bytes: number;
 }
 
-const pendingBytesMax: number = 2 * decodedBlockBytes;
 const sendsMax = 6;
 /** A longer series is added in slices, so that no block outgrows its limit by much. */
 const sliceSamplesMax = 8192;
@@ -59,6 +60,8 @@ export class SeriesWriter {
   readonly #pausing: Pausing;
   readonly #options: WriterOptions;
   readonly #openedMs: number;
+  readonly #blockBytes: number;
+  readonly #sendsMax: number;
   readonly #counts: WriteCounts = { added: 0, present: 0, conflicting: 0, expired: 0, future: 0, bytes: 0 };
   /** By `keyOf`. */
   readonly #pending = new Map<string, Pending>();
@@ -74,6 +77,9 @@ export class SeriesWriter {
     this.#target = target;
     this.#pausing = pausing;
     this.#options = options;
+    const { memoryShare = 1 } = options;
+    this.#blockBytes = memoryShare * decodedBlockBytes;
+    this.#sendsMax = Math.ceil(memoryShare * sendsMax);
     this.#openedMs = pausing.clock.monotonicMs();
   }
 
@@ -146,8 +152,8 @@ export class SeriesWriter {
       pending.bytes += bytes;
       this.#pendingBytes += bytes;
       from = to;
-      if (pending.bytes >= decodedBlockBytes) await this.#encode(key);
-      while (this.#pendingBytes > pendingBytesMax) await this.#encode(this.#largestExcept(key));
+      if (pending.bytes >= this.#blockBytes) await this.#encode(key);
+      while (this.#pendingBytes > 2 * this.#blockBytes) await this.#encode(this.#largestExcept(key));
     }
   }
 
@@ -187,7 +193,7 @@ export class SeriesWriter {
 
   /** Resolves once the block is on its way. */
   async #send(shard: number, block: Uint8Array): Promise<void> {
-    while (this.#sending.size >= sendsMax) await Promise.race(this.#sending);
+    while (this.#sending.size >= this.#sendsMax) await Promise.race(this.#sending);
     this.#throwFailure();
     const sending: Promise<void> = this.#target
       .send(shard, block)

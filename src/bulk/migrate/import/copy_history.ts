@@ -51,6 +51,8 @@ export interface HistoryOptions {
   readonly filter?: (series: AsyncIterable<SeriesColumns>, period: TimeRange) => AsyncIterable<SeriesColumns>;
   /** An existing directory, for files that have no name once they are open. */
   readonly temporaryDirectory: string;
+  /** From 0 to 1: the share of their usual size that the buffers get. */
+  readonly memoryShare?: number;
   readonly signal: AbortSignal;
   readonly onProgress?: (progress: HistoryProgress) => void;
 }
@@ -82,6 +84,7 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
     signal,
   } = options;
   const client = await untilAborted(TransferClient.open(api), signal);
+  const budgetBytes = Math.ceil((options.memoryShare ?? 1) * spillBytesDefault);
   const findings = new Findings(() => {});
   const scope = new Scope(
     { selectors, range, labels: [], replicaLabels: [], normalizes: false },
@@ -92,11 +95,19 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
     'server' in origin
       ? await openServer(
           origin.server,
-          { protocol: 'remote-read', externalLabels, isUnverified, start, signal, temporaryDirectory },
+          {
+            protocol: 'remote-read',
+            externalLabels,
+            isUnverified,
+            start,
+            signal,
+            temporaryDirectory,
+            budgetBytes,
+          },
           scope,
           silent,
         )
-      : openPrometheus(origin.directory, scope, silent, spillBytesDefault, temporaryDirectory);
+      : openPrometheus(origin.directory, scope, silent, budgetBytes, temporaryDirectory);
   try {
     const copied = await copyParts(source, client, scope, options);
     return { ...copied, warnings: warningsOf(source, scope, client.info), damage: damageOf(findings) };
@@ -112,10 +123,10 @@ async function copyParts(
   { parts, start }: Source,
   client: TransferClient,
   scope: Scope,
-  { api, range, filter = (series) => series, signal, onProgress }: HistoryOptions,
+  { api, range, filter = (series) => series, memoryShare = 1, signal, onProgress }: HistoryOptions,
 ): Promise<Pick<HistoryOutcome, 'counts' | 'agreement'>> {
   const [{ findings }, expired] = [scope, expiredOf(scope)];
-  const writer = client.writer();
+  const writer = client.writer({ memoryShare });
   const weightOf = (part: Part): number => part.samples || 1;
   const total = parts.reduce((sum, part) => sum + weightOf(part), 0);
   const oldestMs = parts.length === 0 ? range.maxMs : findings.minMs;

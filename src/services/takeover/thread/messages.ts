@@ -61,7 +61,11 @@ export interface AlertsRequest {
 
 /** What a thread does on request. */
 export interface Tasks {
-  copy(request: CopyRequest, onProgress: (progress: CopyProgress) => void): Promise<CopyResult>;
+  copy(
+    request: CopyRequest,
+    onProgress: (progress: CopyProgress) => void,
+    memoryShare: number,
+  ): Promise<CopyResult>;
   survey(url: string): Promise<Survey>;
   size(url: string): Promise<SourceSize>;
   intake(url: string): Promise<Intake>;
@@ -70,7 +74,13 @@ export interface Tasks {
 }
 
 export type ToThread =
-  | { readonly type: 'task'; readonly id: number; readonly name: keyof Tasks; readonly request: unknown }
+  | {
+      readonly type: 'task';
+      readonly id: number;
+      readonly name: keyof Tasks;
+      readonly request: unknown;
+      readonly memoryShare: number;
+    }
   | { readonly type: 'transferred'; readonly id: number; readonly status: number; readonly body: Uint8Array };
 
 export type FromThread =

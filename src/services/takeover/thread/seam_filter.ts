@@ -42,12 +42,14 @@ export class SeamFilter {
   readonly #settings: SeamSettings;
   readonly #scrapedJobs: ReadonlySet<string>;
   readonly #nowMs: number;
+  readonly #memoryShare: number;
 
-  constructor(cluster: Cluster, settings: SeamSettings, nowMs: number) {
+  constructor(cluster: Cluster, settings: SeamSettings, nowMs: number, memoryShare = 1) {
     this.#cluster = cluster;
     this.#settings = settings;
     this.#scrapedJobs = new Set(settings.scrapedJobs);
     this.#nowMs = nowMs;
+    this.#memoryShare = memoryShare;
   }
 
   async *filter(all: AsyncIterable<SeriesColumns>, range: Range): AsyncGenerator<SeriesColumns> {
@@ -72,7 +74,12 @@ export class SeamFilter {
       batch.push(sliceOf(series, 0, series.timestamps.length));
       samples += series.timestamps.length;
       names.add(series.labels.metricName);
-      if (samples < batchSamplesMax && batch.length < batchSeriesMax && names.size < batchNamesMax) continue;
+      if (
+        samples < this.#memoryShare * batchSamplesMax &&
+        batch.length < batchSeriesMax &&
+        names.size < batchNamesMax
+      )
+        continue;
       yield* this.#chosen(batch, range);
       [batch, samples] = [[], 0];
       names.clear();

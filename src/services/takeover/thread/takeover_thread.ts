@@ -5,6 +5,7 @@ import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
 import { copyHistory, LostHistoryError, SourceServer } from '../../../bulk/migrate/index.ts';
 import { systemClock as clock, errorText } from '../../../lib/base/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../storage/transfer/index.ts';
+import { Garbage } from './garbage.ts';
 import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
 import { SeamFilter } from './seam_filter.ts';
 import { alertingRulesOf, intakeOf, sizeOf, surveyOf } from './server_state.ts';
@@ -40,14 +41,16 @@ function serverAt(url: string, use: 'samples' | 'api'): SourceServer {
   return server;
 }
 
+const garbage = new Garbage(clock);
+
 const tasks: Tasks = {
-  async copy({ from, range, selectors, seam, verification, unscrapedUntilMs }, onProgress) {
+  async copy({ from, range, selectors, seam, verification, unscrapedUntilMs }, onProgress, memoryShare) {
     let last: CopyProgress = { completeFromMs: range.maxMs + 1, oldestMs: 0, share: 0 };
     const api = new ClusterApi([connection], {
       clock,
       onRetry: (retryReason) => onProgress({ ...last, retryReason }),
     });
-    const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs());
+    const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs(), memoryShare);
     const ranMs = 'url' in from ? clock.nowMs() : from.modifiedMs;
     const copied = copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
       api,
@@ -56,6 +59,7 @@ const tasks: Tasks = {
       isUnverified: verification === undefined,
       start: verification?.start,
       filter: (series, period) => filter.filter(series, period),
+      memoryShare,
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
       onProgress: ({ expired, ...progress }) => {
@@ -99,7 +103,9 @@ parentPort?.on('message', (message: ToThread) => {
     transfers.delete(id);
     return;
   }
-  tasks[message.name](message.request as never, (progress) => post({ type: 'progress', id, progress })).then(
+  const { name, request, memoryShare } = message;
+  const onProgress = (progress: CopyProgress): void => post({ type: 'progress', id, progress });
+  garbage.during(memoryShare, tasks[name](request as never, onProgress, memoryShare)).then(
     (result) => post({ type: 'done', id, result }),
     (error: unknown) => post({ type: 'failed', id, error: errorText(error) }),
   );

@@ -15,26 +15,35 @@ interface Download {
   onProgress?: ((share: number) => void) | undefined;
 }
 
+export interface PeriodsOptions {
+  /** Ends all requests. */
+  readonly signal: AbortSignal;
+  readonly temporaryDirectory?: string | undefined;
+  /** How much of a period stays in memory. */
+  readonly budgetBytes?: number;
+}
+
 export class DownloadedPeriods {
   readonly #downloader: Downloader;
   readonly #verifier: Verifier | undefined;
   readonly #scope: Scope;
   readonly #signal: AbortSignal;
   readonly #directory: string | undefined;
+  readonly #budgetBytes: number;
   readonly #downloads = new Map<TimeRange, Download>();
 
   constructor(
     downloader: Downloader,
     verifier: Verifier | undefined,
     scope: Scope,
-    signal: AbortSignal,
-    temporaryDirectory: string | undefined,
+    { signal, temporaryDirectory, budgetBytes = spillBytesDefault }: PeriodsOptions,
   ) {
     this.#downloader = downloader;
     this.#verifier = verifier;
     this.#scope = scope;
     this.#signal = signal;
     this.#directory = temporaryDirectory;
+    this.#budgetBytes = budgetBytes;
   }
 
   /** Makes `range` readable, starts to download `next`, and drops any other. */
@@ -71,7 +80,7 @@ export class DownloadedPeriods {
   #start(range: TimeRange): Download {
     const known = this.#downloads.get(range);
     if (known !== undefined) return known;
-    const series = new DownloadedSeries(this.#scope, spillBytesDefault, this.#directory);
+    const series = new DownloadedSeries(this.#scope, this.#budgetBytes, this.#directory);
     const abort = new AbortController();
     const signal = AbortSignal.any([this.#signal, abort.signal]);
     const done = this.#downloader.download(range, series, this.#verifier, signal, (share) =>

@@ -6,7 +6,7 @@ import type { ProgressSink } from '../../progress.ts';
 import { periodsOf } from '../periods.ts';
 import type { Scope } from '../scope.ts';
 import { dayMs, groupCount, type HistoryStart, type Part, type Source } from '../source.ts';
-import { DownloadedPeriods } from './downloaded_periods.ts';
+import { DownloadedPeriods, type PeriodsOptions } from './downloaded_periods.ts';
 import { Downloader } from './downloader.ts';
 import type { ExternalLabels } from './external_labels.ts';
 import { findHistory } from './history_range.ts';
@@ -24,7 +24,7 @@ import { VictoriaExport } from './victoria_export.ts';
 
 export type ProtocolName = 'remote-read' | 'victoriametrics' | 'query';
 
-export interface ServerSourceOptions {
+export interface ServerSourceOptions extends PeriodsOptions {
   readonly protocol: ProtocolName;
   /** Those to remove from what remote read returns. Default: the ones in the server's configuration. */
   readonly externalLabels?: ExternalLabels | undefined;
@@ -32,9 +32,6 @@ export interface ServerSourceOptions {
   readonly isUnverified?: boolean | undefined;
   /** What an earlier attempt at this import has found. */
   readonly start?: HistoryStart | undefined;
-  /** Ends all requests, also those of the parts. */
-  readonly signal: AbortSignal;
-  readonly temporaryDirectory?: string | undefined;
 }
 
 /** The length of the sample from which the size of the history is estimated. */
@@ -49,7 +46,7 @@ export async function openServer(
   scope: Scope,
   progress: ProgressSink,
 ): Promise<Source> {
-  const { signal, temporaryDirectory } = options;
+  const { signal } = options;
   const { stored, cluster, findings } = scope;
   const config = await serverConfigOf(server, signal);
   const external =
@@ -72,11 +69,11 @@ export async function openServer(
   const ambiguous = await ambiguousLabels(external, search, range, scope);
   const protocol = ambiguous.size === 0 ? plain : new RemoteRead(server, external ?? {}, ambiguous);
   const downloader = new Downloader(server, protocol, patterns, scope);
-  const sample = new DownloadedPeriods(downloader, undefined, scope, signal, temporaryDirectory);
+  const sample = new DownloadedPeriods(downloader, undefined, scope, options);
   const rates = await survey(sample, range, progress).finally(() => sample.close());
   for (const timeMs of [range.minMs, range.maxMs]) scope.admitTime(timeMs);
   const plan = planPeriods(range, rates, scope);
-  const periods = new DownloadedPeriods(downloader, verifier, scope, signal, temporaryDirectory);
+  const periods = new DownloadedPeriods(downloader, verifier, scope, options);
   const parts = plan.map(
     ({ range: own, ...period }, i): Part => ({
       ...period,
