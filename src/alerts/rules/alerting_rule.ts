@@ -370,7 +370,7 @@ export class AlertingRule {
     };
     // All at once, so that a rule that cannot fit fails before it has spent any time on templates.
     reserve(vector.length * alertBytes);
-    // With the result before it, so that a storm's last wave does not fill the replicated state either.
+    // The previous result counts too, so that the alerts that start while a storm subsides also stay out of the replicated state.
     const isStorm = Math.max(vector.length, this.#lastFound) > replicatedAlertsMax;
     const functions = this.#functionsFor(context);
     await forEachPaced(vector, context, async (sample) => {

@@ -183,7 +183,7 @@ export class Hold {
     for (const alert of [...all, ...found.values()]) backdate(alert, certain?.get(alert.labels.key()));
   }
 
-  /** Of the firing alerts that this evaluation would resolve, returns those that keep firing. */
+  /** `ending` are the firing alerts that this evaluation would resolve. Returns those that keep firing. */
   async delay(ending: readonly Alert[], sinceMs: number, context: HoldContext): Promise<readonly Alert[]> {
     const { awaited = [], others = [] } = Object.groupBy(
       ending.filter(({ heldSinceMs }) => lasts(heldSinceMs ?? sinceMs, context)),

@@ -24,7 +24,7 @@ const shared: SharedGroupState = {
   prune: async () => undefined,
   clear: async () => undefined,
 };
-/** Of a rule that reads no series. */
+/** The inputs of a rule that reads no series. */
 const stepInputs = { plannedReads: async () => [], hasOpenGaps: () => false, servingSinceMs: () => 0 };
 const complete = { vector: vector([{}, 1]), incomplete: false, warnings: [] };
 

@@ -10,7 +10,10 @@ import type { Rule } from './rule.ts';
 import type { BatchQueryFunc, QueryResponse, Round } from './types.ts';
 
 const rulesMax = 64;
-/** Of all queries of a batch at their last evaluation, in series: a few tenths of a second of work at most. */
+/**
+ * The maximum cost of a batch, which is a few tenths of a second of work. A query costs the number of series that it
+ * read at its last evaluation, plus a share for their samples.
+ */
 const costMax = 64_000;
 /** So many samples cost as much as one more series. */
 const samplesPerSeries = 256;

@@ -24,7 +24,7 @@ import { type BlockCounts, blockBytesMax, type ClusterInfo, type Responses } fro
 export interface WriteCounts extends BlockCounts {
   /** More than ten minutes ahead of the cluster's clock: not stored. */
   future: number;
-  /** Of the blocks that were sent. */
+  /** The size of the blocks that were sent. */
   bytes: number;
 }
 

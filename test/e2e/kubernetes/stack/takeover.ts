@@ -32,7 +32,7 @@ const intervals = (count: number) => setTimeout(count * intervalSeconds * 1000);
 
 interface Scene {
   readonly team: Team;
-  /** Of Prometheus. */
+  /** The number of Prometheus replicas. */
   readonly replicas: number;
 }
 
