@@ -71,7 +71,7 @@ export function classicBuckets(histogram: FloatHistogram): { bound: number; cumu
   return Array.from(histogram.customValues, (bound, index) => {
     cumulativeCount += counts.get(index) ?? 0;
     // Rounding errors must not put a bucket above the count, which scrapers refuse.
-    return { bound, cumulativeCount: cumulativeCount > histogram.count ? histogram.count : cumulativeCount };
+    return { bound, cumulativeCount: Math.min(cumulativeCount, histogram.count) };
   });
 }
 
