@@ -90,7 +90,7 @@ export const dataMutations: readonly Mutation[] = [
   {
     ...broken(
       'answers by an old table and does not say so',
-      inSource('actors/query/query_service')('!(await this.#ready(left()))', 'false'),
+      inSource('actors/query/query_service')('await this.#ready(left())', '{}'),
     ),
     test: 'test/simulation/nodes/scenarios/random/regressions.test.ts',
     testName: 'wakes cut off',
