@@ -9,7 +9,7 @@ export const longFunctions: Readonly<Record<string, number>> = {
   'src/collect/scrape/metrics.ts createScrapeMetrics': 85,
   'src/node/node.ts #start': 73,
   'src/node/routes/cluster.ts clusterRoutes': 75,
-  'src/node/wiring/alerting.ts wireAlerting': 83,
+  'src/node/wiring/alerting.ts wireAlerting': 82,
   'src/node/worker/start_worker.ts startWorker': 115,
   'src/query/distributed/executor.ts execute': 78,
   'src/query/serving/executions.ts #runOne': 72,

@@ -21,7 +21,7 @@ const ofTenant = (tenant: string, rule: RuleConfig): RuleGroupConfig => ({
   confinement: confinementOf({ tenant, tenantLabel: 'tenant' }),
 });
 
-/** Lets the first groups fire, applies the changes a second apart, and lists what resolves within five seconds. */
+/** Lets the first groups fire, applies the changes a second apart, and lists what resolves within ten seconds. */
 async function resolvedBy(first: RuleGroupConfig[], ...changes: RuleGroupConfig[][]): Promise<string[]> {
   const [scheduler, cluster] = [new DeterministicScheduler(5), new RuleCluster()];
   const query = async (expr: string) => ({
@@ -45,7 +45,7 @@ async function resolvedBy(first: RuleGroupConfig[], ...changes: RuleGroupConfig[
     manager.configure(groups, testRuleOptions);
     await scheduler.runFor(1_000);
   }
-  await scheduler.runFor(4_000);
+  await scheduler.runFor(9_000);
   return cluster.posted
     .filter(({ endsAt }) => Date.parse(endsAt) <= scheduler.clock.nowMs())
     .map(({ labels }) => [labels['tenant'], labels['instance'], labels['severity']].join(' ').trim());

@@ -17,7 +17,7 @@ import { type Clock, delay, errorText, type Logger, retry } from '../../lib/base
 import { compileScope, type Labels, matchesAll } from '../../lib/model/index.ts';
 
 /** A tool that moves a rule to another group may delete it first. */
-const moveMs = 3_000;
+const moveMs = 8_000;
 const alertsPerPostMax = 1000;
 
 interface Deps {
