@@ -55,10 +55,10 @@ export class Experiment {
   readonly #project: ComposeProject;
   readonly #startMs = Date.now();
   readonly #incidents: string[] = [];
-  readonly #rows: string[][] = [['Fault', 'Scrape gap', 'Write gap', 'Takeover', 'Page', 'Whole step']];
+  readonly #rows: string[][] = [['Fault', 'Scrape gap', 'Write gap', 'Failover', 'Page', 'Whole step']];
   /** Every scraped sample that a check has seen. */
   #scraped = new Set<string>();
-  #times: { takeoverMs?: number; pageMs?: number } = {};
+  #times: { failoverMs?: number; pageMs?: number } = {};
 
   /** Configures the project, which has not started yet. */
   constructor(project: ComposeProject, scrapeInterval = '1s') {
@@ -104,11 +104,11 @@ export class Experiment {
     });
   }
 
-  /** Records how long `takeover` takes. */
-  async timeTakeover(takeover: () => Promise<unknown>): Promise<void> {
+  /** Records how long `failover` takes. */
+  async timeFailover(failover: () => Promise<unknown>): Promise<void> {
     const startMs = Date.now();
-    await takeover();
-    this.#times.takeoverMs = Date.now() - startMs;
+    await failover();
+    this.#times.failoverMs = Date.now() - startMs;
   }
 
   /** Runs a fault that leaves `nodes` nodes, then checks samples, results and pages at each of them. */
@@ -138,10 +138,10 @@ export class Experiment {
       );
       this.scrapeGapMs = Math.max(...gaps);
       const writeGapMs = longestGapMs(this.writer.acknowledgedAtMs, fromMs, toMs);
-      const { takeoverMs, pageMs } = this.#times;
+      const { failoverMs, pageMs } = this.#times;
       this.#rows.push([
         name,
-        ...[this.scrapeGapMs, writeGapMs, takeoverMs, pageMs, toMs - fromMs].map(seconds),
+        ...[this.scrapeGapMs, writeGapMs, failoverMs, pageMs, toMs - fromMs].map(seconds),
       ]);
     });
   }

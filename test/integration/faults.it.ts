@@ -1,4 +1,4 @@
-/** The compose cluster through scaling, crashes, a partition and restarts. Prints a table of gaps and takeover times. */
+/** The compose cluster through scaling, crashes, a partition and restarts. Prints a table of gaps and failover times. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cluster, query, targets } from '../harness/api.ts';
@@ -30,8 +30,8 @@ test('the compose cluster loses nothing and pages once', async (context) => {
     const url = await project.urlOf(nodeNames(3).find((other) => other !== node) ?? '');
     await remove?.();
     const sinceMs = Date.now();
-    await experiment.timeTakeover(() =>
-      eventually(`the takeover from ${node}`, async () => {
+    await experiment.timeFailover(() =>
+      eventually(`the failover from ${node}`, async () => {
         const view = await cluster(url);
         if (view.leader === null || view.leader === node || view.shards.some(({ owner }) => owner === node))
           return undefined;
@@ -77,7 +77,7 @@ test('the compose cluster loses nothing and pages once', async (context) => {
         const doomed = shards.filter(({ inSync }) => inSync.every((node) => !nodeNames(3).includes(node)));
         context.diagnostic(`${doomed.length} shards have both replicas on the removed nodes`);
         await project.compose('up', '-d', '--scale', 'node=3');
-        await experiment.timeTakeover(() => writer.assertComplete(project.url));
+        await experiment.timeFailover(() => writer.assertComplete(project.url));
         await project.settled(3);
         assert.deepEqual(await slots(), ['node-1/data', 'node-2/data', 'node-3/data']);
       },
@@ -138,7 +138,7 @@ test('the compose cluster loses nothing and pages once', async (context) => {
         // The observer stays, because it holds the record.
         await project.compose('down', 'node', 'proxy', 'drainer');
         await project.compose('up', '-d');
-        await experiment.timeTakeover(() => writer.assertComplete(project.url));
+        await experiment.timeFailover(() => writer.assertComplete(project.url));
       },
     ],
   ];

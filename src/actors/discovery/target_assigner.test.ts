@@ -128,7 +128,7 @@ test('after any sequence of updates, reloads and moves, each worker holds exactl
   }
 });
 
-test('an update relabels and sends only what has changed, and a takeover relabels nothing', async (context) => {
+test('an update relabels and sends only what has changed, and a shard move relabels nothing', async (context) => {
   const relabel = context.mock.method(Relabeler.prototype, 'apply');
   const world = new World();
   const cost = async (groups?: GroupMessage[]): Promise<{ relabeled: number; sent: number }> => {

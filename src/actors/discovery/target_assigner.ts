@@ -1,5 +1,5 @@
 /**
- * Keeps the node's one list of all targets, and gives each worker the targets of the shards that it owns. A takeover
+ * Keeps the node's one list of all targets, and gives each worker the targets of the shards that it owns. A shard move
  * needs neither discovery nor relabeling on this thread.
  */
 

@@ -46,7 +46,7 @@ class RuleGroupBehavior implements Behavior<RuleGroupMessage> {
   async started(context: ActorContext<RuleGroupMessage>): Promise<void> {
     this.#schedule(context);
     // The first evaluation tries again, and reports a failure.
-    await this.#group.takeOver().catch(() => undefined);
+    await this.#group.loadState().catch(() => undefined);
     // The saved state may have a hold that needs a retry.
     if (Number.isFinite(this.#group.nextRetryMs)) this.#schedule(context);
   }

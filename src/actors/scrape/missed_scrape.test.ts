@@ -10,36 +10,36 @@ const labels = Labels.fromRecord({ __name__: 'scrape_duration_seconds', job: 'j'
 
 interface Scene {
   /** All times are relative to the last scheduled scrape. */
-  readonly takeoverMs: number;
+  readonly movedMs: number;
   readonly isFormerOwnerUp: boolean;
   /** Each took 500 ms. */
   readonly stored: readonly { readonly timestampMs: number; readonly arrivesMs?: number }[];
 }
 
 /** When the new owner scrapes out of turn; undefined if it does not. */
-async function catchUpMs({ takeoverMs, isFormerOwnerUp, stored }: Scene): Promise<number | undefined> {
+async function catchUpMs({ movedMs, isFormerOwnerUp, stored }: Scene): Promise<number | undefined> {
   const { scheduler } = testWorld();
   const { clock } = scheduler;
   const dueMs = Math.ceil(clock.nowMs() / intervalMs) * intervalMs;
-  await scheduler.runFor(dueMs + takeoverMs - clock.nowMs());
+  await scheduler.runFor(dueMs + movedMs - clock.nowMs());
   const select = () => {
     const arrived = stored.filter(({ arrivesMs = 0 }) => dueMs + arrivesMs <= clock.nowMs());
     const timestamps = Float64Array.from(arrived, ({ timestampMs }) => dueMs + timestampMs);
     return arrived.length === 0 ? [] : [{ labels, timestamps, values: timestamps.map(() => 0.5) }];
   };
-  const takeover = {
+  const moved = {
     target: { publicLabels, intervalMs },
     offsetMs: 0,
     isFormerOwnerUp,
     store: () => ({ select }),
   };
   return scheduler.runUntilSettled(
-    isScrapeMissed(takeover, clock).then((isMissed) => (isMissed ? clock.nowMs() - dueMs : undefined)),
+    isScrapeMissed(moved, clock).then((isMissed) => (isMissed ? clock.nowMs() - dueMs : undefined)),
   );
 }
 
 const earlier = { timestampMs: -intervalMs };
-const planned = { takeoverMs: 20, isFormerOwnerUp: true };
+const planned = { movedMs: 20, isFormerOwnerUp: true };
 const cases: readonly [string, Scene, number | undefined][] = [
   ['a stored scrape is not repeated', { ...planned, stored: [earlier, { timestampMs: 0 }] }, undefined],
   [
@@ -49,10 +49,10 @@ const cases: readonly [string, Scene, number | undefined][] = [
   ],
   ['one that fell between two owners is made up for', { ...planned, stored: [earlier] }, 2_000],
   ['a replica without history trusts a running owner', { ...planned, stored: [] }, undefined],
-  ['a dead owner is not waited for', { takeoverMs: 1_500, isFormerOwnerUp: false, stored: [earlier] }, 1_500],
+  ['a dead owner is not waited for', { movedMs: 1_500, isFormerOwnerUp: false, stored: [earlier] }, 1_500],
   [
     'a scrape that is due soon will do',
-    { takeoverMs: 9_500, isFormerOwnerUp: false, stored: [earlier] },
+    { movedMs: 9_500, isFormerOwnerUp: false, stored: [earlier] },
     undefined,
   ],
 ];

@@ -8,7 +8,7 @@ import { type Clock, delay } from '../../lib/base/index.ts';
 import { Matcher, metricNameLabel } from '../../lib/model/index.ts';
 import type { ShardStore } from '../../storage/tsdb/index.ts';
 
-export interface Takeover {
+export interface MovedTarget {
   readonly target: Pick<Target, 'publicLabels' | 'intervalMs'>;
   readonly offsetMs: number;
   /** A former owner that is up may still be scraping. */
@@ -29,15 +29,15 @@ const historyIntervals = 10;
 /** A scrape within this share of the interval from a scheduled time counts as that scheduled scrape. */
 const nearShare = 0.1;
 
-/** Resolves with whether the target needs an extra scrape now. Call it when the target is taken over. */
-export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<boolean> {
-  const { target, offsetMs, isFormerOwnerUp } = takeover;
+/** Resolves with whether the target needs an extra scrape now. Call it when the target has moved to this node. */
+export async function isScrapeMissed(moved: MovedTarget, clock: Clock): Promise<boolean> {
+  const { target, offsetMs, isFormerOwnerUp } = moved;
   const { intervalMs } = target;
   const nearMs = intervalMs * nearShare;
   const dueMs = nextScrapeMs(clock.nowMs(), intervalMs, offsetMs) - intervalMs;
   const isDue = (last: StoredScrape | undefined): boolean => (last?.timestampMs ?? 0) < dueMs - nearMs;
   const read = (): Promise<StoredScrape | undefined> =>
-    lastScrape(takeover, dueMs - historyIntervals * intervalMs, dueMs + intervalMs);
+    lastScrape(moved, dueMs - historyIntervals * intervalMs, dueMs + intervalMs);
   const last = await read();
   // Without earlier samples, as with a replication factor of 1, this replica cannot tell.
   if (!isDue(last) || (last === undefined && isFormerOwnerUp)) return false;
@@ -50,7 +50,7 @@ export async function isScrapeMissed(takeover: Takeover, clock: Clock): Promise<
 
 /** The target's newest scrape in the range, as far as this replica has it. */
 async function lastScrape(
-  { target, store }: Pick<Takeover, 'target' | 'store'>,
+  { target, store }: Pick<MovedTarget, 'target' | 'store'>,
   fromMs: number,
   toMs: number,
 ): Promise<StoredScrape | undefined> {

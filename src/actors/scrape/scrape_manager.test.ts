@@ -477,7 +477,7 @@ test('targets that there is no memory for are named in the status, and start whe
   assert.deepEqual([problems(), world.staleness.hasAllTargets('j', 0)], [[], true]);
 });
 
-test('targets that are taken over pass the new ones that there is no memory for', async () => {
+test('targets that have moved here pass the new ones that there is no memory for', async () => {
   const world = new World();
   const addresses = Array.from({ length: 100 }, (_, i) => `t:${i}`);
   for (const address of addresses.slice(80)) world.stored.add(address);

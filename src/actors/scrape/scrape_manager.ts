@@ -86,7 +86,7 @@ interface RunningTarget {
   readonly lease: WriterLease;
   /** Its description by this worker, and before the first scrape also that by its former owner, if it had one. */
   readonly writers: () => TargetWriter[];
-  /** Created for the first scrape, so that a takeover or reload of many targets does not stall the worker. */
+  /** Created for the first scrape, so that a move or reload of many targets does not stall the worker. */
   loop?: ScrapeLoop;
   /** Created with the loop, unless only this node may fetch the target. */
   route?: TargetRoute | undefined;
@@ -126,7 +126,7 @@ export class ScrapeManager {
   readonly #retired = new Set<RunningTarget>();
   /** By shard, in the last table. */
   #owners: readonly string[] = [];
-  /** The former owners of the shards that this node has taken over, until their targets have arrived. */
+  /** The former owners of the shards that have moved to this node, until their targets have arrived. */
   readonly #formerOwners = new Map<number, string>();
   #sync: TargetsSync | undefined;
   /** Logs of failed scrapes, by path. */
@@ -366,8 +366,8 @@ export class ScrapeManager {
     const formerOwner = this.#formerOwners.get(shard) ?? '';
     if (formerOwner === '' || !this.#view.owns(shard)) return;
     const isFormerOwnerUp = this.#view.isLive(formerOwner);
-    const takeover = { target, offsetMs, isFormerOwnerUp, store: () => this.#hosted.store(shard) };
-    isScrapeMissed(takeover, this.#deps.clock).then(
+    const moved = { target, offsetMs, isFormerOwnerUp, store: () => this.#hosted.store(shard) };
+    isScrapeMissed(moved, this.#deps.clock).then(
       (isMissed) => isMissed && actor.tell({ type: 'catchUp' }),
       (error: unknown) =>
         this.#deps.log.debug(
@@ -434,13 +434,13 @@ export class ScrapeManager {
     });
     const actor = system.spawn(props, `target-${++this.#actorsStarted}`);
     // A reload changes no owner, unless the target has not been scraped since it came.
-    const isTakenOver = !isNew && (replaced?.status.lastScrapeMs ?? 0) === 0;
+    const hasArrived = !isNew && (replaced?.status.lastScrapeMs ?? 0) === 0;
     const running: RunningTarget = {
       target,
       shard,
       lease,
       writers: () => this.#writersOf(running, describe()),
-      formerOwner: isTakenOver ? (replaced?.formerOwner ?? this.#formerOwners.get(shard()) ?? '') : undefined,
+      formerOwner: hasArrived ? (replaced?.formerOwner ?? this.#formerOwners.get(shard()) ?? '') : undefined,
       status,
       refusal,
       pool,
@@ -507,7 +507,7 @@ export class ScrapeManager {
     });
   }
 
-  /** The target finishes its scrape, as in Prometheus. `hasMoved`: another node has taken it over. */
+  /** The target finishes its scrape, as in Prometheus. `hasMoved`: it now runs on another node. */
   #stop(running: RunningTarget, hasMoved = false): void {
     running.lease.close();
     running.hasMoved = hasMoved;

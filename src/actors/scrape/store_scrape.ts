@@ -13,7 +13,7 @@ export interface ScrapeSink {
   readonly intervalMs: number;
   /** The epoch under which this node stored samples when it began to scrape the target. */
   readonly epoch: number;
-  /** Whether another node has taken the target over. */
+  /** Whether the target has moved to another node. */
   readonly hasMoved: () => boolean;
   readonly isStopping: () => boolean;
   /** The time of the newest scrape that was passed to the router. */

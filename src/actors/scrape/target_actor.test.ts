@@ -82,7 +82,7 @@ test('a timer that fires early by the wall clock does not scrape the same slot t
   assert.equal(next.delayMs, intervalMs + 1);
 });
 
-test('a scrape that becomes due between the takeover and the start of the actor runs at once', async () => {
+test("a scrape that becomes due between the target's move and the start of the actor runs at once", async () => {
   const deps = depsOf(() => new Promise(() => undefined), { sinceMs: 900 });
   const kit = new BehaviorTestKit<TargetMessage>(targetProps(deps).create());
   kit.clock.advance(intervalMs);

@@ -54,7 +54,7 @@ export interface TargetDeps {
   readonly admission: JobAdmission;
   readonly offsetMs: number;
   /**
-   * When this node took over the target. A busy worker starts the actor later, and must not skip a scrape
+   * When the target moved to this node. A busy worker starts the actor later, and must not skip a scrape
    * that was due in between.
    */
   readonly sinceMs?: number;
@@ -297,7 +297,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
     status.lastScrapeMs = result.timestampMs;
     status.lastDurationMs = result.durationMs;
     this.#bodyBytes = Math.max(0, result.bodyBytes);
-    // After a takeover, the refused series may be those that the former owner stored.
+    // After a move, the refused series may be those that the former owner stored.
     if (status.isShed) this.#noteMissing(result.timestampMs, -1.5);
     this.#store(result, context);
   }

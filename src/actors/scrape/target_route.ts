@@ -37,7 +37,7 @@ export interface RouteDeps {
   readonly intervalMs: number;
   /** Spreads the targets over the peers, and their retries over the scrapes. */
   readonly seed: number;
-  /** Set if this node takes over a target that the cluster has scraped before. Empty after a restart. */
+  /** Set if the target has moved to this node, and the cluster has scraped it before. Empty after a restart. */
   readonly formerOwner: string | undefined;
   /** The `pinned` node of the target's previous route. */
   readonly pinned: string | undefined;

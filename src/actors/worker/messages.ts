@@ -5,7 +5,7 @@
 
 import type { MessagePort } from 'node:worker_threads';
 import type { ScrapeConfig } from '../../collect/scrape/index.ts';
-import type { PushTakeover } from '../../collect/staleness/index.ts';
+import type { PushWriterChange } from '../../collect/staleness/index.ts';
 import type { Problem, Registry } from '../../lib/base/index.ts';
 import {
   type CallMessage,
@@ -91,7 +91,7 @@ export type WorkerMessage =
   | CallMessage
   | { readonly type: 'cluster'; readonly state: ClusterState }
   | { readonly type: 'targets'; readonly update: TargetsUpdate }
-  | { readonly type: 'markPushed'; readonly takeover: PushTakeover }
+  | { readonly type: 'markPushed'; readonly change: PushWriterChange }
   | { readonly type: 'targetsSynced'; readonly sync: TargetsSync }
   | {
       readonly type: 'seriesLimits';

@@ -104,7 +104,7 @@ class WorkerBehavior implements Behavior<Message> {
         scrapes.synced(message.sync);
         break;
       case 'markPushed':
-        void staleness.markPushed(message.takeover);
+        void staleness.markPushed(message.change);
         break;
       case 'seriesLimits':
         limiter.update(message.limits, message.fullGroups);

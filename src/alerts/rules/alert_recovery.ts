@@ -51,10 +51,10 @@ export class AlertRecovery {
   }
 
   /** Loads the saved alerts if the group has just arrived on this node. */
-  async takeOver(): Promise<void> {
-    if (!this.#deps.shared.mustTakeOver) return;
+  async loadState(): Promise<void> {
+    if (!this.#deps.shared.mustLoadState) return;
     this.#events.onLoading();
-    await this.#deps.shared.takeOver();
+    await this.#deps.shared.loadState();
     this.#unresumed = new Set(this.#rules);
     const [{ options, schedule }, nowMs] = [this.#group, this.#deps.clock.nowMs()];
     for (const rule of this.#rules) {
@@ -74,7 +74,7 @@ export class AlertRecovery {
       rule.hold.wasSuspended = true;
       throw new RuleSuspendedError();
     }
-    if (shared.mustTakeOver) await this.takeOver();
+    if (shared.mustLoadState) await this.loadState();
     if (!this.#unresumed.delete(rule) || readSeries === undefined) return;
     const times = {
       slotMs,

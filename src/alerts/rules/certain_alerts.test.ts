@@ -17,7 +17,7 @@ const down = vector([{ instance: 'a' }, 0]);
 async function states(steps: string, part: Partial<RuleGroupConfig> = {}, deps: Partial<RuleGroupDeps> = {}) {
   const world = new RuleWorld();
   const shared = { ...unsharedState, ...deps.shared };
-  shared.takeOver = async () => void Object.assign(shared, { mustTakeOver: false });
+  shared.loadState = async () => void Object.assign(shared, { mustLoadState: false });
   const letterAt = (timeMs: number): string => steps[timeMs / stepMs - 100] ?? '-';
   const group = world.group(
     groupConfig([ruleConfig({ alert: 'Down', forMs: 3 * stepMs })], { intervalMs: stepMs, ...part }),
@@ -72,7 +72,7 @@ test('after a move, an alert continues its stored state only if it is known to h
     [[stateOf('a', 97), stateOf('b', 99)], 'c', 'p'],
     [[stateOf('a', 97)], 'c+', 'pp'],
   ] as const) {
-    const shared = { ...unsharedState, mustTakeOver: true };
+    const shared = { ...unsharedState, mustLoadState: true };
     const readSeries = async () => ({ series, incomplete: true });
     assert.equal(await states(steps, {}, { shared, readSeries }), expected);
   }

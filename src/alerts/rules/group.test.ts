@@ -138,15 +138,15 @@ test('a reload keeps the pending time and the slot', async () => {
 function savedState(beforeOutage: RuleGroup, started: () => RuleGroup) {
   const shared = {
     isSuspended: false,
-    mustTakeOver: true,
+    mustLoadState: true,
     lifetimeMinMs: 0,
     attach: () => undefined,
     save: async () => true,
     saveHolds: async () => undefined,
     prune: async () => undefined,
     clear: async () => undefined,
-    takeOver: async () => {
-      shared.mustTakeOver = false;
+    loadState: async () => {
+      shared.mustLoadState = false;
       started().alertingRules[0]?.replaceAlerts(beforeOutage.alertingRules[0]?.alerts ?? []);
     },
   };
@@ -166,7 +166,7 @@ for (const forMs of [minute, 15 * minute]) {
       {},
       { shared: savedState(beforeOutage, () => started), readSeries },
     );
-    await started.takeOver();
+    await started.loadState();
     const written = await world.at(started, 30 * minute);
     assert.ok(written.includes('ALERTS{alertname="Down", alertstate="firing", instance="a"}@1800000=1'));
   });
@@ -183,7 +183,7 @@ for (const stepsBeforeReload of [0, 1]) {
     const shared = savedState(beforeOutage, () => started);
     const deps = { shared, readSeries: async () => ({ series: [], incomplete: false }) };
     const started: RuleGroup = world.group(config, {}, deps);
-    await started.takeOver();
+    await started.loadState();
     if (stepsBeforeReload > 0) await world.at(started, 20 * minute);
     const reloaded = world.group({ ...config, limit: 5 }, {}, deps);
     reloaded.inherit(started);

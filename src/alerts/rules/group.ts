@@ -110,8 +110,8 @@ export class RuleGroup {
   }
 
   /** Loads the saved alerts if the group has just arrived on this node. */
-  takeOver(): Promise<void> {
-    return this.#recovery.takeOver();
+  loadState(): Promise<void> {
+    return this.#recovery.loadState();
   }
 
   /** For how long the group has failed to finish an evaluation within its interval. */
@@ -160,7 +160,7 @@ export class RuleGroup {
     const startMs = this.#deps.clock.monotonicMs();
     this.#busySinceMs ??= startMs;
     // Each alerting rule tries again, and reports the failure.
-    await this.takeOver().catch(() => undefined);
+    await this.loadState().catch(() => undefined);
     const { sends, samplesWritten } = await this.#evaluator.evaluate(slotMs, signal);
     // This is not awaited, because holds usually begin during a failover, when a commit may be slow.
     void this.#deps.shared.saveHolds();
@@ -190,7 +190,7 @@ export class RuleGroup {
   async retry(timeMs: number, signal: AbortSignal): Promise<void> {
     const { clock, shared } = this.#deps;
     const startMs = clock.monotonicMs();
-    await this.takeOver().catch(() => undefined);
+    await this.loadState().catch(() => undefined);
     // After a move, the evaluation that was held ran on another node.
     const slotMs = this.#lastSlotMs ?? slotBefore(this.schedule, timeMs);
     const rules = this.#retries.rulesAt(timeMs);
@@ -214,7 +214,7 @@ export class RuleGroup {
 
   /** Sends every firing and recently resolved alert again: for a dispatcher that just took over. */
   async resendAlerts(nowMs: number, signal: AbortSignal): Promise<void> {
-    await this.takeOver();
+    await this.loadState();
     await this.#sender.resend(this.#recovery.resumedRules, nowMs, signal);
   }
 
@@ -224,7 +224,7 @@ export class RuleGroup {
     await this.#deps.shared.clear();
   }
 
-  /** Takes over the state of the group that a reload replaced. */
+  /** Inherits the state of the group that a reload replaced. */
   inherit(previous: RuleGroup): void {
     previous.#large.abort();
     this.#recovery.inherit(previous.#recovery);

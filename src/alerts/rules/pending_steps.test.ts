@@ -53,12 +53,12 @@ class Scene {
     let rules: readonly AlertingRule[] = [];
     const shared = {
       ...unsharedState,
-      mustTakeOver: true,
+      mustLoadState: true,
       attach: (attached: readonly AlertingRule[]) => {
         rules = attached;
       },
-      takeOver: async () => {
-        shared.mustTakeOver = false;
+      loadState: async () => {
+        shared.mustLoadState = false;
         const alerts = this.saved.map((id) => pendingAlert(Labels.fromRecord(alertLabels(id)), 1, 100_000));
         rules[0]?.replaceAlerts(alerts);
       },

@@ -8,10 +8,10 @@ export interface SharedGroupState {
   readonly lifetimeMinMs: number;
   /** Names the group's alerting rules, at its start and after each reload. */
   attach(rules: readonly AlertingRule[]): void;
-  /** Another node may have run the group since the last `takeOver`. */
-  readonly mustTakeOver: boolean;
+  /** Another node may have run the group since the last `loadState`. */
+  readonly mustLoadState: boolean;
   /** Gives the rules their saved alerts and holds. */
-  takeOver(): Promise<void>;
+  loadState(): Promise<void>;
   /** Saves the rule's state transitions. Never rejects: false means that the next call has to save them. */
   save(rule: AlertingRule): Promise<boolean>;
   /** Saves since when each rule's results have been incomplete. Never rejects. */
@@ -26,9 +26,9 @@ export interface SharedGroupState {
 export const unsharedState: SharedGroupState = {
   isSuspended: false,
   lifetimeMinMs: 0,
-  mustTakeOver: false,
+  mustLoadState: false,
   attach: () => undefined,
-  takeOver: async () => undefined,
+  loadState: async () => undefined,
   save: async () => true,
   saveHolds: async () => undefined,
   prune: async () => undefined,

@@ -29,7 +29,7 @@ async function started(entries: Map<string, KeyedEntry>, nowMs = 0) {
     },
   );
   const group = world.group(config, {}, { shared });
-  await group.takeOver();
+  await group.loadState();
   const [storm, small] = group.alertingRules as [AlertingRule, AlertingRule];
   return { world, group, shared, storm, small };
 }

@@ -120,7 +120,7 @@ export class ReplicatedRuleState implements SharedGroupState {
     return epochs[this.#shard()] === null || !(hasQuorum || mayActAlone);
   }
 
-  get mustTakeOver(): boolean {
+  get mustLoadState(): boolean {
     return !this.isSuspended && this.#deps.authority().epochs[this.#shard()] !== this.#epoch;
   }
 
@@ -139,10 +139,13 @@ export class ReplicatedRuleState implements SharedGroupState {
     this.#mayHaveDetached = true;
   }
 
-  async takeOver(): Promise<void> {
+  async loadState(): Promise<void> {
     const epoch = this.#deps.authority().epochs[this.#shard()] ?? 0;
     const keys = this.#keys;
-    assert(keys !== undefined, 'alerting invariant violated: the rules are attached before a takeover');
+    assert(
+      keys !== undefined,
+      'alerting invariant violated: the rules are attached before their state is loaded',
+    );
     const [{ load }, nowMs] = [this.#deps, this.#deps.clock.nowMs()];
     const [entries, holds] = await Promise.all([load(keys.namespaces), load(keys.namespaces.map(holdKey))]);
     const stored = Map.groupBy(entries, ({ key }) => prefixOf(key));
@@ -179,7 +182,7 @@ export class ReplicatedRuleState implements SharedGroupState {
 
   async save(rule: AlertingRule): Promise<boolean> {
     const prefix = this.#prefixes.get(rule);
-    if (prefix === undefined || this.mustTakeOver) return false;
+    if (prefix === undefined || this.mustLoadState) return false;
     const alerts = rule.alerts.filter(({ isUnreplicated }) => !isUnreplicated);
     if (alerts.length < rule.alertCount && !this.#hasWarned)
       this.#deps.log.warn(
@@ -194,7 +197,7 @@ export class ReplicatedRuleState implements SharedGroupState {
   }
 
   async saveHolds(): Promise<void> {
-    if (this.mustTakeOver || !this.#mayWrite) return;
+    if (this.mustLoadState || !this.#mayWrite) return;
     const nowMs = this.#deps.clock.nowMs();
     const updates = new Map<string, EntryUpdate>();
     for (const [{ hold }, prefix] of this.#prefixes) {

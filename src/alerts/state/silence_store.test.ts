@@ -127,8 +127,8 @@ test('a firing has one acknowledgement, also when two nodes take one at once', a
   assert.deepEqual(await race(firing(5_000)), [taken('ann'), taken('ann')]);
   // A second sender has reported an earlier start of the same firing.
   assert.deepEqual(await race(firing(4_000)), [taken('ann'), taken('ann')]);
-  const takeOver = { ...firing(5_000), id: active()[0]?.id, startsAt: new Date(0).toISOString() };
-  assert.deepEqual(await race(takeOver), ['saved', taken('ann')]);
+  const replacement = { ...firing(5_000), id: active()[0]?.id, startsAt: new Date(0).toISOString() };
+  assert.deepEqual(await race(replacement), ['saved', taken('ann')]);
   assert.equal(active().length, 1);
   await second.store.expire(active()[0]?.id ?? '');
   assert.deepEqual(active(), []);

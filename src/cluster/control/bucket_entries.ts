@@ -218,7 +218,7 @@ function applyClaim(
   const areNewer = pointers.every(({ revision }, shard) => revision > (before[shard]?.revision ?? 0));
   if (!isNext || !areNewer || pointers.length !== table.shards.length) return false;
   put(space, 'claim', claim);
-  // A takeover may use objects that the plan counts as garbage.
+  // A new claim of the bucket may use objects that the plan counts as garbage.
   if (change.pointers !== undefined) space.delete('sweep');
   for (const [shard, pointer] of pointers.entries()) {
     put(space, `shard/${shard}`, pointer);

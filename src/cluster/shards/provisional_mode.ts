@@ -13,8 +13,8 @@ import type { ShardTable } from '../ring/shard_table.ts';
 import { doubled } from '../ring/split.ts';
 import { withRoom } from '../storage/disk_state.ts';
 import { PartitionSide } from './partition_side.ts';
+import { ProvisionalTimer } from './provisional_timer.ts';
 import { withSameTable } from './same_table.ts';
-import { TakeOverTimer } from './take_over.ts';
 
 /**
  * Without a quorum a node reads these and the stored documents from its own log, committed or not: after a restart it does
@@ -57,7 +57,7 @@ interface Deps {
 
 export class ProvisionalMode {
   readonly #deps: Deps;
-  readonly #timer: TakeOverTimer;
+  readonly #timer: ProvisionalTimer;
   readonly #reachable: PartitionSide;
   #isDue = false;
   #isActive = false;
@@ -72,7 +72,7 @@ export class ProvisionalMode {
 
   constructor(deps: Deps) {
     this.#deps = deps;
-    this.#timer = new TakeOverTimer(deps.clock, () => {
+    this.#timer = new ProvisionalTimer(deps.clock, () => {
       this.#isDue = true;
       this.plan();
     });

@@ -50,7 +50,7 @@ export interface ScrapeTicket extends Ticket {
   sent(): void;
   /**
    * Waits until the worker has CPU time to parse a target's first response, of which `bytes` are parsed without
-   * yielding. After a start or a takeover, hundreds of first responses can arrive together and would block the event
+   * yielding. After a start or a shard move, hundreds of first responses can arrive together and would block the event
    * loop. Returns undefined if parsing may start now. Rejects with the signal's reason.
    */
   awaitFirstParse(bytes: number, signal: AbortSignal | undefined): Promise<void> | undefined;
@@ -70,7 +70,7 @@ export interface JobAdmission {
   enterForPeer(): Ticket;
   /** Whether the job may take `bytes` more for new targets or series. `promisedBytes` were granted earlier, and are not in use yet. */
   mayGrow(bytes: number, promisedBytes?: number): boolean;
-  /** Whether `bytes` fit for a target whose series are stored already, as after a takeover or a restart. */
+  /** Whether `bytes` fit for a target whose series are stored already, as after a shard move or a restart. */
   mayResume(bytes: number): boolean;
   /** Whether `bytes` fit for a cache of stored series, or a template. Scrapes work without them, so they stop at 92% of the limit. */
   mayCache(bytes: number): boolean;

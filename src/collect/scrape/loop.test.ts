@@ -393,7 +393,7 @@ test('without memory for new series the known ones are stored, and the new ones 
   }
 });
 
-test('stored series get their samples after a takeover, even without memory for their cache', async () => {
+test('stored series get their samples after a shard move, even without memory for their cache', async () => {
   for (const convertClassicHistogramsToNhcb of [false, true]) {
     let hasRoom = false;
     const loop = await loopOver('h:1', scrapeConfig({ convertClassicHistogramsToNhcb }), {

@@ -1,5 +1,5 @@
 export type { MarkerDeps } from './marker_jobs.ts';
-export { type PushTakeover, pushedGroupId } from './pushed_groups.ts';
+export { type PushWriterChange, pushedGroupId } from './pushed_groups.ts';
 export { type GroupOutput, ruleWriters } from './rule_writers.ts';
 export { Staleness, type WriterLease, type WriterLists, type WriterSpec } from './staleness.ts';
 export { jobsOf, TargetSelector } from './target_selector.ts';

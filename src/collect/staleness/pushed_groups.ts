@@ -1,13 +1,13 @@
 /**
  * Pushed groups as writers. The Raft state lists them, and the node that stores their samples looks for leftovers when it
- * takes that over. `push_time_seconds` shows the runs of a group, and its value shows whether the group has changed.
+ * begins to store them. `push_time_seconds` shows the runs of a group, and its value shows whether the group has changed.
  */
 import { isStaleNaN, type Labels, type SeriesColumns } from '../../lib/model/index.ts';
 import { selectorOf, type TargetWriter, writerId } from './writer.ts';
 
 export const pushHeartbeatName = 'push_time_seconds';
 
-export interface PushTakeover {
+export interface PushWriterChange {
   /** The groups that exist or were removed recently. Other series of the same name come from other Pushgateways. */
   readonly groupIds: readonly string[];
   /** The timestamp of this node's first write. */
@@ -34,9 +34,12 @@ export function pushedWriter(heartbeat: Labels, intervalMs: number): TargetWrite
 }
 
 /** The groups that were removed or pushed again after the former writer had last stored them. */
-export function changedGroups(heartbeats: readonly SeriesColumns[], takeover: PushTakeover): TargetWriter[] {
-  const { firstMs, completedMs, intervalMs } = takeover;
-  const ids = new Set(takeover.groupIds);
+export function changedGroups(
+  heartbeats: readonly SeriesColumns[],
+  change: PushWriterChange,
+): TargetWriter[] {
+  const { firstMs, completedMs, intervalMs } = change;
+  const ids = new Set(change.groupIds);
   return heartbeats
     .filter(({ timestamps, values }) => {
       const before = timestamps.findLastIndex((timeMs) => timeMs < firstMs);

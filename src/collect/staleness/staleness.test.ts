@@ -36,8 +36,8 @@ class World {
   /** Samples of this metric after the start are on a node that cannot be reached. */
   hidden: string | undefined;
 
-  /** Starts a node that takes the shard over. */
-  takeOver(hasAllTargets = true, isConfigured = true): Staleness {
+  /** Starts a node that becomes the shard's owner. */
+  startOwner(hasAllTargets = true, isConfigured = true): Staleness {
     const { clock } = this.scheduler;
     const owns = (): boolean => this.owner === node;
     const node: Staleness = new Staleness(
@@ -168,7 +168,7 @@ const writerOf = (group: GroupOutput): Writer => ruleWriters(group)[0] as Writer
 
 async function scrapedOnce(names: string[]): Promise<{ world: World; lease: WriterLease }> {
   const world = new World();
-  world.takeOver();
+  world.startOwner();
   const lease = world.open(target);
   await world.scrape(lease, names, 4_000);
   return { world, lease };
@@ -211,7 +211,7 @@ test('incomplete reads do not delay the markers of a target that was removed dur
 
 test('markers wait for a complete read, since the missing part may have newer samples', async () => {
   const { world } = await scrapedOnce(['live', 'ended']);
-  world.takeOver();
+  world.startOwner();
   world.hidden = 'live';
   await world.scrape(world.open(target), ['live'], 90_000);
   assert.deepEqual(world.markers, []);
@@ -227,7 +227,7 @@ test("a target's own response ends a series despite an incomplete read, but a fa
     world.hidden = 'live';
     const exposes = () => (labels: Labels) => isUp && labels.get('__name__') === 'live';
     const spec = { id: target.id, shard: 0, describe: () => target, exposes, isUp: () => isUp };
-    await world.scrape(world.takeOver().open(spec), ['live'], 90_000);
+    await world.scrape(world.startOwner().open(spec), ['live'], 90_000);
     // The marker is at the successor's scrape, since the missing part may have samples until then.
     assert.deepEqual(world.markers, isUp ? ['ended@14000'] : []);
   }
@@ -235,7 +235,7 @@ test("a target's own response ends a series despite an incomplete read, but a fa
 
 test('markers carry the deletion number from before their reads, so that a later deletion removes them', async () => {
   const { world } = await scrapedOnce(['live', 'ended']);
-  world.takeOver();
+  world.startOwner();
   const before = world.reads;
   await world.scrape(world.open(target), ['live']);
   assert.deepEqual([world.markers.length, world.markedUnder], [1, before]);
@@ -245,7 +245,7 @@ test('markers carry the deletion number from before their reads, so that a later
 test('a successor marks only what its first scrape lacks, on the same node or another', async () => {
   for (const moves of [false, true]) {
     const { world, lease } = await scrapedOnce(['a', 'old']);
-    if (moves) world.takeOver();
+    if (moves) world.startOwner();
     lease.close();
     await world.scheduler.runFor(3_000);
     const successor = world.open({ ...target, intervalMs: 60_000 });
@@ -257,7 +257,7 @@ test('a successor marks only what its first scrape lacks, on the same node or an
 
 test('a scrape that the former owner stores late does not leave series behind', async () => {
   const { world, lease } = await scrapedOnce([]);
-  world.takeOver();
+  world.startOwner();
   const successor = world.open(target);
   lease.close();
   for (let i = 0; i < 3; i++) await world.scrape(successor, []);
@@ -269,11 +269,11 @@ test('a scrape that the former owner stores late does not leave series behind', 
 
 test('the next owner ends a target that was removed during its first scrape', async () => {
   const world = new World();
-  world.takeOver();
+  world.startOwner();
   const lease = world.open(target);
   lease.close();
   await world.scrape(lease, ['a'], 1);
-  world.takeOver();
+  world.startOwner();
   await world.scheduler.runFor(3 * intervalMs);
   assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
 });
@@ -281,18 +281,18 @@ test('the next owner ends a target that was removed during its first scrape', as
 test("a change of owner does not delay a removed target's markers", async () => {
   const dueMs = 2.1 * intervalMs;
   for (const isFirstScrape of [false, true]) {
-    for (const takeoverMs of [5_000, dueMs - 1_000, dueMs + 1_000, 6 * intervalMs]) {
+    for (const movedMs of [5_000, dueMs - 1_000, dueMs + 1_000, 6 * intervalMs]) {
       const world = new World();
-      const crashing = world.takeOver();
+      const crashing = world.startOwner();
       const lease = world.open(target);
       if (isFirstScrape) lease.close();
       await world.scrape(lease, ['a'], 4_000);
       lease.close();
       await world.scheduler.runFor(100);
       crashing.stop();
-      await world.scheduler.runFor(takeoverMs - 4_100);
-      world.takeOver();
-      if (takeoverMs < dueMs) await world.scheduler.runFor(dueMs - takeoverMs - 1);
+      await world.scheduler.runFor(movedMs - 4_100);
+      world.startOwner();
+      if (movedMs < dueMs) await world.scheduler.runFor(dueMs - movedMs - 1);
       assert.deepEqual(world.markers, []);
       await world.scheduler.runFor(1);
       assert.deepEqual([world.markers, world.list.size], [['a@10000', `${heartbeat}@10000`], 0]);
@@ -302,7 +302,7 @@ test("a change of owner does not delay a removed target's markers", async () => 
 
 test('targets that are removed together are listed as removed in one write', async () => {
   const world = new World();
-  world.takeOver();
+  world.startOwner();
   const leases = ['x', 'y', 'z'].map((id) => world.open({ ...target, id }));
   for (const lease of leases) await world.scrape(lease, ['a'], 1);
   world.listWrites = 0;
@@ -322,7 +322,7 @@ test('after an outage, a target that was not removed has an interval to be disco
     }
     world.owner?.stop();
     await world.scheduler.runFor(3 * intervalMs);
-    world.takeOver();
+    world.startOwner();
     await world.scheduler.runFor(intervalMs - 1);
     await world.scrape(world.open(target), ['a'], 3 * intervalMs);
     assert.deepEqual(world.markers, []);
@@ -335,7 +335,7 @@ test("a new owner waits for a removed target's slow last scrape", async () => {
   const lastMs = world.nowMs;
   lease.close();
   await world.scheduler.runFor(100);
-  world.takeOver();
+  world.startOwner();
   await world.scheduler.runFor(intervalMs - 101);
   for (const name of [heartbeat, 'a']) world.write({ ...own, __name__: name }, 1, lastMs);
   await world.scheduler.runFor(2 * intervalMs);
@@ -350,7 +350,7 @@ test('a new owner does not mark a removed target that is scraped again elsewhere
     world.owner?.stop();
     for (let i = 0; i < 3; i++) await world.scrape(undefined, ['a']);
     if (isHidden) world.hidden = heartbeat;
-    world.takeOver();
+    world.startOwner();
     await world.scrape(undefined, ['a']);
     assert.deepEqual(world.markers, []);
   }
@@ -358,7 +358,7 @@ test('a new owner does not mark a removed target that is scraped again elsewhere
 
 test('a new owner ends a listed target only when it knows all targets of the job', async () => {
   const { world } = await scrapedOnce(['a']);
-  const node = world.takeOver(false);
+  const node = world.startOwner(false);
   await world.scheduler.runFor(6 * intervalMs);
   assert.deepEqual(world.markers, []);
   node.hasAllTargets = () => true;
@@ -409,9 +409,9 @@ test('markers are written again while their shard is unavailable', async () => {
 test('a rule that is still configured is not ended while it runs nowhere, and a removed one is', async () => {
   const world = new World();
   const group = groupOf(world, 'g', 0);
-  world.takeOver().setRules([group]);
+  world.startOwner().setRules([group]);
   await world.run(world.open(writerOf(group)), ['r'], {});
-  const node = world.takeOver();
+  const node = world.startOwner();
   node.setRules([group]);
   await world.scheduler.runFor(3 * intervalMs);
   node.isConfigPartial = true;
@@ -427,9 +427,9 @@ test('a rule that is still configured is not ended while it runs nowhere, and a 
 test('no rule counts as removed before the first configuration', async () => {
   const world = new World();
   const group = groupOf(world, 'g', 0);
-  world.takeOver().setRules([group]);
+  world.startOwner().setRules([group]);
   await world.run(world.open(writerOf(group)), ['r'], {});
-  world.takeOver(true, false).setRules([]);
+  world.startOwner(true, false).setRules([]);
   await world.scheduler.runFor(3 * intervalMs);
   assert.deepEqual(world.markers, []);
 });
@@ -437,10 +437,10 @@ test('no rule counts as removed before the first configuration', async () => {
 test('after a move, a rule waits for the markers of the series that it no longer has', async () => {
   const world = new World();
   const writer = writerOf(groupOf(world, 'g', 0));
-  world.takeOver();
+  world.startOwner();
   await world.run(world.open(writer), ['r'], { x: 'old' }, 3 * intervalMs);
   world.write({ __name__: 'r', x: 'of another group' }, 1, world.startMs + 1);
-  world.takeOver();
+  world.startOwner();
   // Two rules of the group have this name.
   const [first, second] = [world.open(writer), world.open(writer)];
   assert.equal(first.wrote(world.nowMs), undefined);
@@ -450,7 +450,7 @@ test('after a move, a rule waits for the markers of the series that it no longer
 
 test('a rule that fills in missed steps searches after the first of them, and after its current step', async () => {
   const world = new World();
-  world.takeOver();
+  world.startOwner();
   const lease = world.open(writerOf(groupOf(world, 'g', 0)));
   for (let back = 20; back >= 0; back--) await lease.wrote(world.nowMs - back * intervalMs);
   assert.equal(world.reads, 2);
@@ -459,7 +459,7 @@ test('a rule that fills in missed steps searches after the first of them, and af
 test('a renamed group gets time to continue its series, even with a longer interval', async () => {
   const world = new World();
   const [before, after] = [groupOf(world, 'before', 0), groupOf(world, 'after', 55_500, 60_000)];
-  const node = world.takeOver();
+  const node = world.startOwner();
   node.setRules([before]);
   const lease = world.open(writerOf(before));
   world.write({ __name__: 'r', continued: 'no' });
@@ -475,7 +475,7 @@ test('a renamed group gets time to continue its series, even with a longer inter
 test("a result on a rule's former schedule is marked when a handoff brings it", async () => {
   const world = new World();
   const after = groupOf(world, 'g', 0);
-  const node = world.takeOver();
+  const node = world.startOwner();
   for (const group of [groupOf(world, 'g', 0, 3_000), after, after]) node.setRules([group]);
   const lease = world.open(writerOf(after));
   await world.run(lease, ['r'], {});

@@ -17,7 +17,7 @@ import {
   scrapeTimes,
 } from './ended_series.ts';
 import { type MarkerDeps, MarkerJobs } from './marker_jobs.ts';
-import { changedGroups, type PushTakeover, pushedWriter, pushHeartbeatName } from './pushed_groups.ts';
+import { changedGroups, type PushWriterChange, pushedWriter, pushHeartbeatName } from './pushed_groups.ts';
 import { ConfiguredRules, type GroupOutput, gapSeriesOf } from './rule_writers.ts';
 import { decodeWriter, type RuleWriter, type TargetWriter, type Writer } from './writer.ts';
 
@@ -202,14 +202,14 @@ export class Staleness {
   }
 
   /** Call when this node has begun to store the pushed groups. Never rejects. */
-  markPushed(takeover: PushTakeover): Promise<void> {
+  markPushed(change: PushWriterChange): Promise<void> {
     const { signal } = this.#stop;
     const heartbeat = Labels.fromRecord({ [metricNameLabel]: pushHeartbeatName });
     return this.#jobs.run(
-      pushedWriter(heartbeat, takeover.intervalMs),
+      pushedWriter(heartbeat, change.intervalMs),
       async (search) => {
-        for (const group of changedGroups(await readAll(heartbeat, search), takeover))
-          this.#markReplaced(group, takeover).catch(() => undefined);
+        for (const group of changedGroups(await readAll(heartbeat, search), change))
+          this.#markReplaced(group, change).catch(() => undefined);
         return undefined;
       },
       signal,

@@ -89,8 +89,8 @@ async function createGateway(
     scrapeConfigs: () => config()?.scrapeConfigs ?? [],
     hasTarget: (job, labelsHash) => targets.hasTarget(job, labelsHash),
     append: (batch) => append(context, batch),
-    markLeftovers: async (takeover) => {
-      await context.workers.next().tellWhenRoom({ type: 'markPushed', takeover });
+    markLeftovers: async (change) => {
+      await context.workers.next().tellWhenRoom({ type: 'markPushed', change });
     },
     submitTo: (nodeId, change, term, deadlineMs) =>
       refOf(nodeId).ask<Outcome>((replyTo) => ({ type: 'submit', change, term, replyTo }), deadlineMs),

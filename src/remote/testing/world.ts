@@ -41,13 +41,13 @@ export class TestNode {
   wallSkippedMs = 0;
   #isOwner = false;
 
-  private constructor(stores: readonly ShardStore[], disk: MemoryDisk, takeoverWaitMs: number, log: Logger) {
+  private constructor(stores: readonly ShardStore[], disk: MemoryDisk, newOwnerWaitMs: number, log: Logger) {
     this.stores = stores;
     this.store = stores[0] as ShardStore;
     this.disk = disk;
     this.writer = new RemoteWriter({
       view: { owns: () => this.#isOwner, sampleEpoch: () => 1, hasOthers: true },
-      takeoverWaitMs,
+      newOwnerWaitMs,
       hosted: {
         hosted: [...stores.keys()],
         store: (shard) => stores[shard],
@@ -79,13 +79,13 @@ export class TestNode {
       disk: crashed,
       shards = 1,
       externalLabels = {},
-      takeoverWaitMs = 0,
+      newOwnerWaitMs = 0,
       log = silentLogger,
     }: {
       disk?: MemoryDisk;
       shards?: number;
       externalLabels?: Record<string, string>;
-      takeoverWaitMs?: number;
+      newOwnerWaitMs?: number;
       log?: Logger;
     } = {},
   ): Promise<TestNode> {
@@ -101,7 +101,7 @@ export class TestNode {
     const stores = await Promise.all(
       Array.from({ length: shards }, (_, shard) => directory.openShard(shard)),
     );
-    const node = new TestNode(stores, disk, takeoverWaitMs, log);
+    const node = new TestNode(stores, disk, newOwnerWaitMs, log);
     node.writer.configure([config], { externalLabels, nameScheme: 'utf8' });
     context.after(() => {
       node.writer.stop();

@@ -32,7 +32,7 @@ test('a backlog that a new owner has not read does not make its queue look behin
   const first = (await TestNode.start(context, config)).own();
   await first.append(sample('dropped', Date.now()));
   first.crash();
-  const node = (await TestNode.start(context, config, { disk: first.disk, takeoverWaitMs: 60_000 })).own();
+  const node = (await TestNode.start(context, config, { disk: first.disk, newOwnerWaitMs: 60_000 })).own();
   await node.append(sample('dropped', Date.now() + 1));
   assert.equal(await secondsBehind(node), 0);
 });

@@ -111,7 +111,7 @@ test('a scrape of the former owner that arrives after a newer one is sent before
   const receiver = await TestReceiver.start(context);
   const config = writeConfig(receiver.url);
   const owner = (await TestNode.start(context, config)).own();
-  const follower = await TestNode.start(context, config, { takeoverWaitMs: hourMs });
+  const follower = await TestNode.start(context, config, { newOwnerWaitMs: hourMs });
   owner.replicateTo(follower);
   const nowMs = Date.now();
   await owner.append(batchOf(...scrape(nowMs)));

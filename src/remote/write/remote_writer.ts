@@ -17,8 +17,8 @@ export interface WriterDeps extends Omit<QueueDeps, 'metrics'> {
   readonly view: Pick<ClusterView, 'owns' | 'sampleEpoch' | 'hasOthers'>;
   readonly hosted: Pick<HostedShards, 'hosted' | 'store' | 'change'>;
   readonly registry: Registry;
-  /** In place of `takeoverWaitMs`. */
-  readonly takeoverWaitMs?: number;
+  /** In place of `newOwnerWaitMs`. */
+  readonly newOwnerWaitMs?: number;
 }
 
 interface Ownership {
@@ -33,7 +33,7 @@ const saveDelayMs = 1_000;
  * A former owner's last scrapes may arrive after the new owner's first ones. Waiting for them, as long as the default scrape
  * timeout, keeps each series in order.
  */
-const takeoverWaitMs = 10_000;
+const newOwnerWaitMs = 10_000;
 
 export class RemoteWriter {
   readonly #deps: WriterDeps & QueueDeps;
@@ -112,7 +112,7 @@ export class RemoteWriter {
   }
 
   #newOwnership(shard: number): Ownership {
-    const { view, clock, takeoverWaitMs: waitMs = takeoverWaitMs } = this.#deps;
+    const { view, clock, newOwnerWaitMs: waitMs = newOwnerWaitMs } = this.#deps;
     return {
       epoch: view.sampleEpoch(shard),
       sendsFromMs: clock.monotonicMs() + (view.hasOthers ? waitMs : 0),

@@ -1,7 +1,7 @@
 /** This node's replica of the groups: reading it, and writing it to storage unless a scrape job does. */
 
 import type { KeyedEntry } from '../../cluster/index.ts';
-import type { PushTakeover } from '../../collect/staleness/index.ts';
+import type { PushWriterChange } from '../../collect/staleness/index.ts';
 import { errorText } from '../../lib/base/index.ts';
 import type { WriteBatch } from '../../lib/model/index.ts';
 import { PushError } from './errors.ts';
@@ -14,7 +14,7 @@ import { newPace } from './steps.ts';
 export interface ReplicaDeps extends ScrapingJobsDeps {
   readonly intervalMs: () => number;
   readonly append: (batch: WriteBatch) => Promise<void>;
-  readonly markLeftovers: (takeover: PushTakeover) => Promise<void>;
+  readonly markLeftovers: (change: PushWriterChange) => Promise<void>;
 }
 
 const catchUpDeadlineMs = 2_000;
@@ -36,10 +36,10 @@ export class Replica {
   constructor(deps: ReplicaDeps) {
     this.#deps = deps;
     this.jobs = new ScrapingJobs(deps);
-    this.#sampler = new Sampler({ ...deps, onTakeover: (times) => this.#markLeftovers(times) });
+    this.#sampler = new Sampler({ ...deps, markLeftovers: (times) => this.#markLeftovers(times) });
   }
 
-  async #markLeftovers(times: Omit<PushTakeover, 'groupIds'>): Promise<void> {
+  async #markLeftovers(times: Omit<PushWriterChange, 'groupIds'>): Promise<void> {
     const { cluster, clock, markLeftovers } = this.#deps;
     const pace = newPace(clock);
     const groupIds = removedGroupIds(cluster.raft);
@@ -91,7 +91,7 @@ export class Replica {
     const { cluster } = this.#deps;
     if (this.#isSampling || !this.#isUsable()) return;
     this.#isSampling = true;
-    if (this.#tableVersion !== cluster.shards.table()?.version) this.#sampler.takeOverAgain();
+    if (this.#tableVersion !== cluster.shards.table()?.version) this.#sampler.markLeftoversAgain();
     this.#tableVersion = cluster.shards.table()?.version;
     try {
       // A scrape job may label the groups differently, so none counts as continued.

@@ -4,7 +4,7 @@
  */
 
 import type { KeyedEntry } from '../../cluster/index.ts';
-import type { PushTakeover } from '../../collect/staleness/index.ts';
+import type { PushWriterChange } from '../../collect/staleness/index.ts';
 import { type Clock, inSlices, type Pace } from '../../lib/base/index.ts';
 import {
   type FloatHistogram,
@@ -24,7 +24,7 @@ interface Deps {
   readonly intervalMs: () => number;
   readonly append: (batch: WriteBatch) => Promise<void>;
   /** Called after the first complete write. */
-  readonly onTakeover: (times: Omit<PushTakeover, 'groupIds'>) => Promise<void>;
+  readonly markLeftovers: (times: Omit<PushWriterChange, 'groupIds'>) => Promise<void>;
 }
 
 const batchSamplesMax = 5_000;
@@ -63,26 +63,26 @@ export class Sampler {
   #writtenSlot: number | undefined;
   #writtenMs: number | undefined;
   #firstMs: number | undefined;
-  #hasTakenOver = false;
+  #hasMarkedLeftovers = false;
 
   constructor(deps: Deps) {
     this.#deps = deps;
   }
 
-  /** Call when another node takes over the writes. */
+  /** Call when another node becomes the writer. */
   reset(): void {
     this.#writtenSlot = undefined;
     this.#writtenMs = undefined;
     this.#seen = new Set();
     this.#ended.clear();
     this.#firstMs = undefined;
-    this.#hasTakenOver = false;
+    this.#hasMarkedLeftovers = false;
   }
 
   /** The samples of another writer may have arrived, as after a network partition. */
-  takeOverAgain(): void {
-    if (this.#hasTakenOver) this.#firstMs = undefined;
-    this.#hasTakenOver = false;
+  markLeftoversAgain(): void {
+    if (this.#hasMarkedLeftovers) this.#firstMs = undefined;
+    this.#hasMarkedLeftovers = false;
   }
 
   /** Writes the changed groups, and all groups once per interval or after a failure. */
@@ -95,13 +95,13 @@ export class Sampler {
     const due = slot === this.#writtenSlot ? changed : entries;
     this.#writtenSlot = undefined;
     if (due.length > 0) this.#writtenMs = timeMs;
-    const isTakeover = !this.#hasTakenOver && due === entries;
+    const marksLeftovers = !this.#hasMarkedLeftovers && due === entries;
     const firstMs = this.#firstMs ?? timeMs;
-    if (isTakeover) this.#firstMs = firstMs;
+    if (marksLeftovers) this.#firstMs = firstMs;
     await this.#append(due, timeMs, pace);
-    if (isTakeover) {
-      await this.#deps.onTakeover({ firstMs, completedMs: timeMs, intervalMs: intervalMs() });
-      this.#hasTakenOver = true;
+    if (marksLeftovers) {
+      await this.#deps.markLeftovers({ firstMs, completedMs: timeMs, intervalMs: intervalMs() });
+      this.#hasMarkedLeftovers = true;
     }
     this.#writtenSlot = slot;
   }

@@ -6,12 +6,12 @@ import type { BucketAction, BucketOutcome } from '../../lib/model/index.ts';
 import type { BucketState } from '../shards/index.ts';
 import { refusal } from './bucket_objects.ts';
 import { isClaimed } from './bucket_state.ts';
+import { adoptBucket } from './claim.ts';
 import { ArchivedObjectError } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { type ManifestEntry, parseName, spanOf } from './manifest.ts';
 import type { BucketParts } from './parts.ts';
 import { assertOneLocation, Revision } from './revision.ts';
-import { adoptBucket } from './takeover.ts';
 
 type Amount = Omit<BucketPointer, 'revision' | 'manifest'>;
 

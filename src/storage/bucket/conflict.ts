@@ -56,7 +56,7 @@ export async function assertSoleWriter(
   // Unlike a listing, this fails within seconds if the bucket hangs.
   if (onlyShard === undefined) await objects.requireClaim();
   const isFound = await hasConflict(parts, before, onlyShard);
-  // After the listing, so that the manifests of a takeover are no conflict.
+  // After the listing, so that the manifests of a new claim are no conflict.
   const stored = await objects.requireClaim();
   const isRecoveredCopy = stored.clusterId === own.clusterId && stored.generation > own.generation;
   if (!isRecoveredCopy) {

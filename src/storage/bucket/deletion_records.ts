@@ -1,4 +1,4 @@
-/** A deletion reaches the manifests some time after its response. Its record in the bucket covers that time for a takeover. */
+/** A deletion reaches the manifests some time after its response. Its record in the bucket covers that time for a new claim. */
 import { errorText } from '../../lib/base/index.ts';
 import type { Deletion } from '../shards/index.ts';
 import { movedBeforeMs } from '../tsdb/index.ts';

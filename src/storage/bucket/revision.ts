@@ -85,7 +85,7 @@ export class Revision {
     // A member may have got another location during a long upload.
     if (locationMismatch(this.#parts, view.state.bucket ?? this.#state) !== undefined) return undefined;
     await writeDraft(this.#parts, this.origin, manifest);
-    // A takeover or a copy also writes first and lists then: either it finds this manifest, or it is noticed here.
+    // A new claim or a copy also writes first and lists then: either it finds this manifest, or it is noticed here.
     await assertSoleWriter(this.#parts, this.#state, shard);
     const { pointers } = await raft.change({
       type: 'pointer',

@@ -52,7 +52,7 @@ async function sweep(parts: BucketParts, state: BucketState, pointers: Pointers)
     if (parsed === undefined || used.has(parsed.name) || parsed.shards > pointers.length) return false;
     return parsed.shards < pointers.length || parsed.revision <= (pointers[parsed.shard]?.revision ?? 0);
   };
-  // Manifests go first, so that a takeover finds none whose blocks are gone.
+  // Manifests go first, so that a new claim finds none whose blocks are gone.
   const deleteGarbage = async (folder: string): Promise<string[]> =>
     deleteListed(parts, state, folder, (await objects.client.list(folder)).filter(isGarbage));
   for (const name of new Set(

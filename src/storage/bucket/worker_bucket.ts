@@ -12,6 +12,7 @@ import type { ShardReader } from '../tsdb/index.ts';
 import { actOnBucket } from './actions.ts';
 import { BucketObjects, conflictText } from './bucket_objects.ts';
 import { BucketRaft, hasBlocks, isClaimed, isUnanimous } from './bucket_state.ts';
+import { claimBucket, needsClaim } from './claim.ts';
 import { BucketClient } from './client.ts';
 import { assertSoleWriter } from './conflict.ts';
 import { recordDeletion } from './deletion_records.ts';
@@ -26,7 +27,6 @@ import { ShardManifests } from './shard_manifests.ts';
 import { ShardMover } from './shard_mover.ts';
 import { SlowReads } from './slow_reads.ts';
 import { sweepIfDue } from './sweeper.ts';
-import { claimBucket, needsClaim } from './takeover.ts';
 import { Tasks } from './tasks.ts';
 
 /** In the data directory. */

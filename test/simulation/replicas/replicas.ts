@@ -19,7 +19,7 @@ import { settlementOf } from './settlement.ts';
 const turnEveryMs = 200;
 const shardsPerTurn = 4;
 /** The sooner, the more there is to be joined again: the least that the product waits. */
-const takeOverAfterMs = 2_000;
+const provisionalAfterMs = 2_000;
 const surveyEveryMs = 1_000;
 /** Every answer has what was acknowledged longer ago than this many surveys. */
 const surveysPerAge = 10;
@@ -170,7 +170,7 @@ export class Replicas {
     life.isFirstTable = false;
     const { nowMs } = this.#cluster.queue;
     life.frozenSinceMs = group.lacksQuorum ? (life.frozenSinceMs ?? nowMs) : undefined;
-    const isProvisional = nowMs - (life.frozenSinceMs ?? nowMs) >= takeOverAfterMs;
+    const isProvisional = nowMs - (life.frozenSinceMs ?? nowMs) >= provisionalAfterMs;
     if (isProvisional) node.setUnlisted(true);
     const table = isProvisional ? this.#provisional(node, life, committed) : committed;
     return { node, life, table, isProvisional };

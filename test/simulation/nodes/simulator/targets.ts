@@ -38,7 +38,7 @@ interface Seen {
   lastBy: string;
   /** When two nodes that could reach each other last made the same scrape. */
   twiceMs: number;
-  takeoverMs: number;
+  movedMs: number;
   hasNewOwner?: boolean;
 }
 
@@ -83,7 +83,7 @@ export class VirtualTargets {
     );
   }
 
-  /** The next scrape in a shard with a new owner is a takeover, even if the shard has returned to the node that made the last one. */
+  /** The next scrape in a shard with a new owner follows a move, even if the shard has returned to the node that made the last one. */
   noteNewOwner(shard: number, shards: number): void {
     for (const address of this.addresses) {
       const { url, publicLabels } = targetAt(address, config);
@@ -157,17 +157,16 @@ export class VirtualTargets {
       lastMs: 0,
       lastBy: '',
       twiceMs: 0,
-      takeoverMs: 0,
+      movedMs: 0,
     };
     this.#seen.set(url, seen);
     // A new owner makes up for a missing scrape at once, which may delay its next scheduled one.
-    const isTakeover =
-      by !== seen.lastBy || seen.hasNewOwner === true || nowMs - seen.lastMs > this.intervalMs;
-    if (isTakeover) seen.takeoverMs = nowMs;
+    const hasMoved = by !== seen.lastBy || seen.hasNewOwner === true || nowMs - seen.lastMs > this.intervalMs;
+    if (hasMoved) seen.movedMs = nowMs;
     if (isConnected()) {
       const lateMs = (nowMs - seen.firstMs) % this.intervalMs;
       const isOffSchedule = Math.min(lateMs, this.intervalMs - lateMs) > this.toleranceMs;
-      if (isOffSchedule && !isTakeover && nowMs > seen.takeoverMs + this.responseMs + 1)
+      if (isOffSchedule && !hasMoved && nowMs > seen.movedMs + this.responseMs + 1)
         fault(`${by} scrapes ${url} at another offset`);
       if (nowMs === seen.lastMs && nowMs === seen.twiceMs + this.intervalMs)
         fault(`${seen.lastBy} and ${by} both scrape ${url}, for more than one interval`);

@@ -13,7 +13,7 @@ export type Step = readonly [WriterChange, NodeChange];
 
 const lookMs = 500;
 /** Until another node has taken over, beyond the two intervals that are promised from then on. */
-const takeoverMs: Readonly<Record<NodeChange, number>> = {
+const failoverMs: Readonly<Record<NodeChange, number>> = {
   none: 0,
   stop: 500,
   kill: 4_000,
@@ -111,7 +111,7 @@ async function run(cluster: VirtualCluster, steps: readonly Step[]): Promise<voi
       await Promise.all(cluster.nodes.map((node) => node.reload(writers.files).catch(() => undefined)));
     };
     await changeNode(cluster, victim, nodeChange, edit);
-    await settle(takeoverMs[nodeChange]);
+    await settle(failoverMs[nodeChange]);
     if (victim.cluster !== undefined) continue;
     await victim.start();
     await cluster.whole();

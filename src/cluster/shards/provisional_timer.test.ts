@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
-import { TakeOverTimer } from './take_over.ts';
+import { ProvisionalTimer } from './provisional_timer.ts';
 
 /** A timer that counts how often it was time, on a clock that is moved by hand. */
-function scene(): { timer: TakeOverTimer; pass: (ms: number) => number } {
+function scene(): { timer: ProvisionalTimer; pass: (ms: number) => number } {
   const clock = new VirtualClock(0);
   let times = 0;
-  const timer = new TakeOverTimer(clock, () => times++);
+  const timer = new ProvisionalTimer(clock, () => times++);
   const pass = (ms: number): number => {
     clock.advance(ms);
     return times;

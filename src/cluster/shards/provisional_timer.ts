@@ -10,17 +10,17 @@ const electionMs = 5_000;
 /** With too many voters dead for an election, wait only for a voter that was wrongly declared dead. */
 const returnMs = 2_000;
 
-export class TakeOverTimer {
+export class ProvisionalTimer {
   readonly #clock: Clock;
-  readonly #takeOver: () => void;
+  readonly #onDue: () => void;
   #frozenSinceMs: number | undefined;
   #isOver = false;
   #timer: Timer | undefined;
 
-  /** Calls `takeOver` once each time the quorum has been lost for long enough. */
-  constructor(clock: Clock, takeOver: () => void) {
+  /** Calls `onDue` once each time the quorum has been lost for long enough. */
+  constructor(clock: Clock, onDue: () => void) {
     this.#clock = clock;
-    this.#takeOver = takeOver;
+    this.#onDue = onDue;
   }
 
   /**
@@ -39,7 +39,7 @@ export class TakeOverTimer {
     const pauseMs = canElect(voters, unreachable) ? electionMs : returnMs;
     this.#timer = this.#clock.after(this.#frozenSinceMs + pauseMs - nowMs, () => {
       this.#isOver = true;
-      this.#takeOver();
+      this.#onDue();
     });
   }
 

@@ -61,7 +61,7 @@ export async function claimBucket(
     throw refusal(`${settings.location} belongs to a Raft group that was recovered from this one`);
   else if (stored.hasConflict && !isClaimed(state)) throw refusal(conflictText(settings.location));
   // A higher number is that of an adoption, which was interrupted or is still running.
-  await takeOver(parts, state, Math.max((state.claim?.number ?? 0) + 1, stored?.number ?? 0), false);
+  await claimWithBlocks(parts, state, Math.max((state.claim?.number ?? 0) + 1, stored?.number ?? 0), false);
 }
 
 /** Resolves with what each shard gets. Throws CodedError `bucket_refused` if history would be lost. */
@@ -98,7 +98,7 @@ export async function adoptBucket(
   // The number has to differ from that of a copy which has adopted the bucket before.
   const number = Math.max(state.claim?.number ?? 0, stored?.number ?? 0) + 1;
   const pointers = isConfirmed
-    ? await takeOver(parts, state, number, true)
+    ? await claimWithBlocks(parts, state, number, true)
     : found.entries.map((entries) => pointerTo({ name: '', entries }, manifests.length));
   return { pointers, notes };
 }
@@ -129,7 +129,7 @@ async function assertNoneLacksManifest(
       );
 }
 
-async function takeOver(
+async function claimWithBlocks(
   parts: BucketParts,
   before: BucketState,
   number: number,
@@ -148,7 +148,7 @@ async function takeOver(
   await objects.writeClaim({ ...claim, clusterId: view.clusterId });
   const { splits, manifests, entries } = await findManifests(parts, before, isAdoption);
   const state = await raft.sync();
-  // Another worker has completed the same takeover.
+  // Another worker has completed the same claim.
   if (isClaimed(state) && state.claim?.number === number) return state.pointers;
   if (state.claim?.revision !== before.claim?.revision || state.generation !== before.generation)
     throw changedError();
@@ -185,7 +185,7 @@ async function takeOver(
     { location: settings.location, blocks: pointers.reduce((sum, { blocks }) => sum + blocks, 0) },
     'Claimed the bucket',
   );
-  // A later takeover must not apply a copy's deletions. After a failure, the next sweep removes them.
+  // A later claim must not apply a copy's deletions. After a failure, the next sweep removes them.
   await sweepDeletionRecords(parts, after).catch(() => undefined);
   return after.pointers;
 }
