@@ -30,7 +30,7 @@ const reported = (code: Problem['code'], severity: Problem['severity']) => ({
 
 interface Minute {
   readonly view?: Partial<ClusterLayout>;
-  /** Of node a. */
+  /** The metrics of node a. */
   readonly metrics?: Readonly<Record<string, number>>;
   readonly labels?: Readonly<Record<string, string>>;
 }

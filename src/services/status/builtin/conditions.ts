@@ -11,7 +11,7 @@ const descriptionLengthMax = 4_000;
 
 export interface Facts {
   readonly view: ClusterOverview;
-  /** Of all threads of the nodes that have responded. */
+  /** The trends from all threads of the nodes that have responded. */
   readonly trends: ReadonlyMap<string, readonly Trend[]>;
   /** The owners of shards whose disks are full. */
   readonly fullOwners: readonly string[];
