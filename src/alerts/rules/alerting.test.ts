@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Labels } from '../../lib/model/index.ts';
+import { FloatHistogram, Labels } from '../../lib/model/index.ts';
 import { groupConfig, RuleWorld, ruleConfig, vector } from './testing/world.ts';
 import type { PostedAlert } from './types.ts';
 
@@ -277,4 +277,14 @@ test('a rule whose alerts exceed the memory limit fails, and keeps the alerts th
     rule.alerts.map(({ labels, state }) => [labels.get('instance'), state]),
     [['a', 'firing']],
   );
+});
+
+test("a native histogram is the `$value` of its alert's templates", async () => {
+  const world = new RuleWorld();
+  const annotations = { text: '{{ $value }} {{ .Value.Count }}' };
+  const group = world.group(groupConfig([ruleConfig({ alert: 'Slow', expr: 'h', annotations })]));
+  const histogram = new FloatHistogram({ count: 2, sum: 3 });
+  world.answers.set('h', [{ labels: Labels.empty, value: 0, histogram }]);
+  await world.at(group, minute);
+  assert.equal(annotation(world.sent[0], 'text'), '{count:2, sum:3} 2');
 });

@@ -17,6 +17,7 @@ import {
   compileTemplate,
   prometheusFunctions,
   prometheusFunctionsForCheck,
+  sampleValue,
   TemplateMap,
   TemplateStruct,
   type TemplateValue,
@@ -437,13 +438,13 @@ export class AlertingRule {
       Labels: labels,
       ExternalLabels: external,
       ExternalURL: externalUrl,
-      Value: sample.value,
+      Value: sampleValue(sample),
     });
     const variables: Record<string, TemplateValue> = {
       labels,
       externalLabels: external,
       externalURL: externalUrl,
-      value: sample.value,
+      value: sampleValue(sample),
     };
     return async ({ template }) => {
       await pace.pauseIfDue();

@@ -77,14 +77,14 @@ export class Administration {
   #refuseLoss(nodeId: string): void {
     const { members } = this.#cluster;
     const { state } = this.#deps.node;
-    // Another refusal goes first, and a repeated request loses nothing more.
-    if (refusalOf(state, nodeId, 'forgotten') !== undefined || members.statusOf(nodeId) === 'forgotten')
-      return;
+    // A repeated request loses nothing more.
+    if (members.statusOf(nodeId) === 'forgotten') return;
     const loss = lossOfForgetting(state, nodeId, members.get(nodeId));
     if (loss === undefined) return;
     throw new ProposalError(
       proposalErrorCodes.refused,
-      `${loss}. To keep them, start it with its data directory and drain it. To give them up, repeat this with --yes (confirm=true in the API)`,
+      refusalOf(state, nodeId, 'forgotten') ??
+        `${loss}. To keep them, start it with its data directory and drain it. To give them up, repeat this with --yes (confirm=true in the API)`,
     );
   }
 

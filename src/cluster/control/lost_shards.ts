@@ -5,7 +5,6 @@ import { type ShardTable, shardsRelyingOn } from '../ring/shard_table.ts';
 import type { ControlCommand, MemberChange } from './commands.ts';
 import type { ControlState } from './control_state.ts';
 import { changeGaps } from './gap_entries.ts';
-import { refusalOf } from './members.ts';
 
 export interface GivenUp {
   /** Members that may still return with their disks. */
@@ -72,7 +71,10 @@ export function lossOfForgetting(
     : undefined;
 }
 
-/** `seen` is the node's state in gossip. */
+/**
+ * `seen` is the node's state in gossip. The command has its gaps even if it would be refused now, because a failover
+ * that is logged just before it can end the refusal.
+ */
 export function forgetCommand(
   state: ControlState,
   nodeId: string,
@@ -81,7 +83,7 @@ export function forgetCommand(
 ): ControlCommand {
   const { table } = state;
   const change = { kind: 'setMember', nodeId, status: 'forgotten' } as const;
-  if (table === undefined || refusalOf(state, nodeId, 'forgotten') !== undefined) return change;
+  if (table === undefined) return change;
   const unlisted = seen?.meta.hasUnlistedData === true ? [nodeId] : [];
   return lossCommand(state, change, (gaps) =>
     withLostShards(gaps, table, { gone: [nodeId], unlisted, nowMs }),

@@ -15,6 +15,7 @@ export {
   type PrometheusTemplateDeps,
   prometheusFunctions,
   prometheusFunctionsForCheck,
+  sampleValue,
   type TemplateSample,
 } from './prometheus_functions.ts';
 export { TemplateTime, zeroTimeMs } from './time.ts';

@@ -50,7 +50,7 @@ const queryCost = 500;
 const sampleType = '*template.sample';
 
 /** `$value`, and the `Value` of a query's sample. */
-function sampleValue({ value, histogram }: TemplateSample): TemplateValue {
+export function sampleValue({ value, histogram }: TemplateSample): TemplateValue {
   return histogram === undefined ? value : histogramValue(histogram);
 }
 

@@ -33,7 +33,7 @@ const badRequestCodes: ReadonlySet<string> = new Set([
   'bad_silence',
 ]);
 
-export function statusFor(error: unknown): number {
+function statusFor(error: unknown): number {
   if (error instanceof SchemaError) return error.status;
   if (!(error instanceof CodedError)) return 500;
   if (error.code === 'not_supported') return 501;

@@ -151,6 +151,20 @@ test('every read warns of a lost disk, also while its node is down, until a rest
     assert.match(await scene.warnings('stock[1h]', other), /lost samples/, 'the backup has nothing newer');
   }));
 
+test('a node with the only copy of a shard is not forgotten unasked during its failover', () =>
+  Scene.run({}, async (scene, [first, gone]) => {
+    assert.ok(first?.cluster && gone);
+    const { admin, members, shards: table } = first.cluster;
+    gone.kill();
+    // Some of these requests are logged right behind the table that takes the node's shards away.
+    while (table.table()?.shards.some(({ owner }) => owner === gone.id)) {
+      admin.setMember(gone.id, 'forgotten').catch(() => undefined);
+      await scene.cluster.pause(10);
+    }
+    await scene.cluster.pause(2_000);
+    assert.deepEqual([members.statusOf(gone.id), scene.gaps], ['active', []]);
+  }));
+
 for (const isEmpty of [false, true]) {
   test(`a forgotten node leaves a gap, which ${isEmpty ? 'stays if it returns empty' : 'ends when it hands off'}`, () =>
     Scene.run({}, async (scene, [first, gone]) => {
