@@ -395,15 +395,13 @@ export class AlertService {
           }),
         ),
     );
-    const faults = this.#faults
-      .list()
-      .map(
-        ({ destination, reason }): Problem => ({
-          code: 'routing_failing',
-          severity: 'error',
-          message: `${destination}: ${reason}`,
-        }),
-      );
+    const faults = this.#faults.list().map(
+      ({ destination, reason }): Problem => ({
+        code: 'routing_failing',
+        severity: 'error',
+        message: `${destination}: ${reason}`,
+      }),
+    );
     return [
       ...failing,
       ...faults,

@@ -75,26 +75,20 @@ const { route } = fc.letrec<{ route: object }>((tie) => ({
 }));
 
 const receiver = (url: string) =>
-  fc
-    .tuple(template, template, template)
-    .chain(([title, text, other]) =>
-      pick(
-        { webhook_configs: [{ url, payload: { title, text: [text] } }] },
-        { slack_configs: [{ api_url: url, title, text, color: other }] },
-        {
-          pagerduty_configs: [
-            { url, routing_key: 'key', description: title, details: { text }, class: other },
-          ],
-        },
-        {
-          opsgenie_configs: [
-            { api_url: url, api_key: 'key', message: title, description: text, tags: other },
-          ],
-        },
-        { discord_configs: [{ webhook_url: url, title, message: text }] },
-        { msteamsv2_configs: [{ webhook_url: url, title, text }] },
-      ),
-    );
+  fc.tuple(template, template, template).chain(([title, text, other]) =>
+    pick(
+      { webhook_configs: [{ url, payload: { title, text: [text] } }] },
+      { slack_configs: [{ api_url: url, title, text, color: other }] },
+      {
+        pagerduty_configs: [{ url, routing_key: 'key', description: title, details: { text }, class: other }],
+      },
+      {
+        opsgenie_configs: [{ api_url: url, api_key: 'key', message: title, description: text, tags: other }],
+      },
+      { discord_configs: [{ webhook_url: url, title, message: text }] },
+      { msteamsv2_configs: [{ webhook_url: url, title, text }] },
+    ),
+  );
 
 const file = (url: string) =>
   fc.record({

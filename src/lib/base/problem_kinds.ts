@@ -362,7 +362,8 @@ export const problemKinds = {
   // Collecting and sending samples.
   discovery_unsupported: {
     title: 'Service discovery not supported',
-    remedy: 'List these targets with http_sd_configs, file_sd_configs or another supported mechanism, and remove the section.',
+    remedy:
+      'List these targets with http_sd_configs, file_sd_configs or another supported mechanism, and remove the section.',
   },
   discovery_failed: {
     title: 'Service discovery failing',
