@@ -70,7 +70,7 @@ export class Proposer {
     if (outcome === 'no_leader') {
       throw new ProposalError(
         proposalErrorCodes.noLeader,
-        `no leader accepted the ${command.kind} command: the cluster may have no quorum`,
+        'no leader accepted the change: the cluster may have no quorum. Start the nodes that are down, or run "torchring cluster recover" if most are lost',
       );
     }
   }

@@ -42,6 +42,7 @@ class World {
         raft: { lacksQuorum: false, keyed: () => ({ get: () => undefined, entries: () => [] }) },
         members: {
           version: 2,
+          hasVersion: () => true,
           diskOf: () => 0,
           committed: () => [],
           hasUnlistedData: () => false,

@@ -83,6 +83,10 @@ test('the survivor of two takes over everything, and gives it back', async (cont
         (await freshTargets(url, Date.now() / 1000 - 4)) === spreadTargets ? true : undefined,
       );
     }
+    await until('both have every shard', async () => {
+      const { shards } = await clusterView(first.url);
+      return shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 0) || undefined;
+    });
     const killedMs = performance.now();
     await second.kill();
     // It has a copy of everything, and yet the other may be alive and store without it.

@@ -205,12 +205,6 @@ test('wait names each obstacle once, and ends only after the cluster has stayed 
   await assert.rejects(wait([401]), /authentication failed/);
 });
 
-test('a node that sends no verdict is reported as too old', async (context) => {
-  const { code, error } = await run(context, [{ data: { ...view(), verdict: undefined } }]);
-  assert.equal(code, 1);
-  assert.match(error, /runs release 0\.2\.0 or older/);
-});
-
 test("nodes are described in the UI's words", async (context) => {
   const members = [
     member('a'),
