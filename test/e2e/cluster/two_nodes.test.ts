@@ -84,8 +84,8 @@ test('the survivor of two takes over everything, and gives it back', async (cont
       );
     }
     await until('both have every shard', async () => {
-      const { shards } = await clusterView(first.url);
-      return shards.every(({ inSync, holders }) => inSync.length === 2 && holders.length === 0) || undefined;
+      const { shards, movements } = await clusterView(first.url);
+      return shards.every(({ inSync }) => inSync.length === 2) && movements.length === 0;
     });
     const killedMs = performance.now();
     await second.kill();

@@ -11,6 +11,7 @@ const hourMs = 3_600_000;
 const instances = Array.from({ length: 16 }, (_, i) => `i${i}`);
 /** Values for the flags for which `1` or `1s` is invalid or the default. */
 const otherValues: Record<string, string> = {
+  'alerts.builtin.disable': 'TorchringTwoNodes',
   'cluster.min-insync': '2',
   'cluster.minority-writes': 'accept',
   'cluster.on-quorum-loss': 'hold',
