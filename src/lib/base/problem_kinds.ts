@@ -156,7 +156,8 @@ export const problemKinds = {
   // Configuration.
   reload_failed: {
     title: 'Reload failed',
-    remedy: 'Fix the file and reload. Do not restart the node before that: it would fail to start.',
+    remedy:
+      'Fix the file and reload. Do not restart the node before that: it would fail to start, or use an empty file.',
   },
   config_mismatch: {
     title: 'Different configurations',
