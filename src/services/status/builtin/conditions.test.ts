@@ -92,6 +92,10 @@ test('every error of a node pages after two minutes, unless its code has its own
   ]);
 });
 
+test('a cluster that was told to run without a secret pages nobody', async () => {
+  assert.deepEqual(await alertsOf(20, () => ({ view: reported('cluster_unauthenticated', 'warning') })), []);
+});
+
 const cases: readonly [what: string, minutes: number, at: (minute: number) => Minute, expected: string[]][] =
   [
     ['a warning', 20, () => ({ view: reported('clock_offset', 'warning') }), ['Warning clock_offset 15']],

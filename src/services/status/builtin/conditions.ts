@@ -44,7 +44,7 @@ export const watchedMetrics: readonly WatchedMetric[] = [
   { name: notificationFailures, by: 'integration', except: ['reason', 'contextCanceled'] },
 ];
 
-/** These need no action, or end by themselves. Missing replicas have their own alert. */
+/** These need no action, end by themselves, or follow from a flag that the operator chose. Missing replicas have their own alert. */
 const quietWarnings: ReadonlySet<ProblemCode> = new Set([
   'shards_under_replicated',
   'split_in_progress',
@@ -53,6 +53,7 @@ const quietWarnings: ReadonlySet<ProblemCode> = new Set([
   'node_maintenance',
   'gap_recorded',
   'shadow_mode',
+  'cluster_unauthenticated',
 ] as const);
 /** An upgrade may rest for a day, while a team watches the new release. */
 const upgradeWarnings: ReadonlySet<ProblemCode> = new Set(['upgrade_pending', 'version_held'] as const);
