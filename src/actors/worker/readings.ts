@@ -28,8 +28,6 @@ export interface Trend {
 export interface Reading {
   readonly problems: readonly Problem[];
   readonly trends: readonly Trend[];
-  /** Only the control thread knows whether the node's metrics were scraped lately. */
-  readonly isScraped?: boolean;
 }
 
 export const readingsCall: WorkerCall<readonly WatchedMetric[], Reading> = workerCall('readings', {

@@ -108,7 +108,7 @@ export function startServices(
   wireSlos(context, alerting.ruleCatalog, () => applier.config?.prometheus.storage);
   const capacity = wireCapacity(context, alerting.rules, applier);
   const takeover = access && wireTakeover(context, access, { ...services, applier, capacity });
-  const status = wireStatus(context, alerting, takeover);
+  const status = wireStatus(context, alerting, queries, takeover);
 
   const stop = async (): Promise<void> => {
     const budget = { inFlightMs };

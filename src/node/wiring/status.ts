@@ -1,19 +1,18 @@
 /** Wires the verdict about the cluster to the API, the metrics and the built-in alerts. */
-import { problemsCall, readingsCall, ThreadReadings } from '../../actors/index.ts';
+import { problemsCall, type QueryService, readingsCall, ThreadReadings } from '../../actors/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
 import {
   ClusterStatus,
   prometheusFileSize,
   prometheusFilesCall,
   Reporter,
+  registerNodeInfo,
   registerStatusMetrics,
+  scrapedNodes,
 } from '../../services/status/index.ts';
 import type { Takeover } from '../../services/takeover/index.ts';
 import type { AlertingServices } from './alerting.ts';
 import type { ClusterContext } from './context.ts';
-
-/** The longest usual scrape interval, and some more. */
-const scrapedMsMax = 150_000;
 
 const silentWorker: Problem = {
   code: 'worker_unavailable',
@@ -24,6 +23,7 @@ const silentWorker: Problem = {
 export function wireStatus(
   context: ClusterContext,
   { alerts, quorum, rules, ruleCatalog, sendAlerts }: AlertingServices,
+  queries: QueryService,
   takeover: Takeover | undefined,
 ): ClusterStatus {
   const { cluster, calls, workers, flags, clock, registry } = context;
@@ -44,26 +44,19 @@ export function wireStatus(
     layout: workers.layout,
     clock,
   });
-  // Until its first scrape is overdue, a node counts as scraped.
-  let scrapedMs = clock.monotonicMs();
-  registerStatusMetrics(registry, () => {
-    scrapedMs = clock.monotonicMs();
-    return status.ownVerdict();
-  });
+  registerStatusMetrics(registry, () => status.ownVerdict());
+  registerNodeInfo(registry, cluster);
   const readings = new ThreadReadings(context);
-  calls.handleBeforeWorkers(
-    readingsCall,
-    async (metrics) => [
-      { ...(await readings.read(metrics)), isScraped: clock.monotonicMs() - scrapedMs < scrapedMsMax },
-    ],
-    [{ problems: [silentWorker], trends: [] }],
-  );
+  calls.handleBeforeWorkers(readingsCall, async (metrics) => [await readings.read(metrics)], [
+    { problems: [silentWorker], trends: [] },
+  ]);
   const reporter = new Reporter({
     ...context,
     status,
     quorum,
     disabled: flags.builtinAlertsDisabled,
     ruleGroups: () => ruleCatalog.groups.values(),
+    scraped: (signal) => scrapedNodes(queries, cluster, Math.floor(clock.nowMs()), signal),
     // Prometheus pages until the takeover.
     outgoing: () => (takeover?.isWaiting || flags.isAgent ? undefined : rules.outgoing()),
     send: sendAlerts,

@@ -1,5 +1,6 @@
 export { builtinAlerts } from './builtin/definitions.ts';
 export { Reporter } from './builtin/reporter.ts';
+export { registerNodeInfo, scrapedNodes } from './builtin/scraped_nodes.ts';
 export { type CertificateSource, CertificateWatch } from './certificates.ts';
 export { ClusterStatus } from './cluster_status.ts';
 export { clusterView, type KnownCluster } from './cluster_view.ts';

@@ -20,6 +20,7 @@ export interface BuiltinAlert {
 export interface SavedStates {
   readonly pending: readonly (readonly [key: string, sinceMs: number])[];
   readonly firing: readonly (readonly [key: string, alert: BuiltinAlert])[];
+  readonly job?: string | undefined;
 }
 
 export interface Round {
@@ -30,6 +31,8 @@ export interface Round {
   readonly mayFire: boolean;
   /** Whether the node has reported, and has run for long enough to notice its problems. Without an ID, this node. */
   isSettled(node?: string): boolean;
+  /** The names of the built-in alerts that the team has rules for. */
+  readonly ruleNames?: Pick<ReadonlySet<string>, 'has'>;
   isLeftToRule(condition: Condition, before: BuiltinAlert | undefined): boolean;
 }
 
@@ -40,6 +43,8 @@ function labelsOf({ name, labels }: Condition): BuiltinAlert['labels'] {
 }
 
 export class AlertStates {
+  /** The job under which the team's rules find the nodes' metrics. It is saved, because an outage hides the metrics. */
+  job: string | undefined;
   #pending = new Map<string, number>();
   readonly #firing = new Map<string, BuiltinAlert>();
   readonly #seenMs = new Map<string, number>();
@@ -47,11 +52,12 @@ export class AlertStates {
   readonly #unconfirmed = new Set<string>();
 
   get saved(): SavedStates {
-    return { pending: [...this.#pending], firing: [...this.#firing] };
+    return { pending: [...this.#pending], firing: [...this.#firing], job: this.job };
   }
 
   /** Adds what another node, or an earlier run of this one, has saved. */
-  merge({ pending, firing }: SavedStates, nowMs: number): void {
+  merge({ pending, firing, job }: SavedStates, nowMs: number): void {
+    this.job ??= job;
     for (const [key, sinceMs] of pending) this.#pending.getOrInsert(key, sinceMs);
     for (const [key, alert] of firing) {
       if (this.#firing.has(key)) continue;
@@ -107,8 +113,10 @@ export class AlertStates {
     const [first] = same as [Condition];
     const { name, summary, description } = first;
     const before = this.#firing.get(key);
+    const job = round.ruleNames?.has(name) ? this.job : undefined;
     this.#firing.set(key, {
-      labels: labelsOf(first),
+      // An alert that has been sent keeps its labels, or it would page again.
+      labels: before?.isLeftToRule === false ? before.labels : { ...labelsOf(first), ...(job && { job }) },
       annotations: { summary, ...(description && { description }), runbook: builtinAlerts[name].runbook },
       startsAtMs: before?.startsAtMs ?? round.nowMs,
       nodes: [...new Set(same.flatMap(({ node }) => node ?? []))].sort(),

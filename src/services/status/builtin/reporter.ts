@@ -20,6 +20,7 @@ import type { ClusterStatus } from '../cluster_status.ts';
 import { AlertStates, type BuiltinAlert, type Round, type SavedStates } from './alert_states.ts';
 import { conditionsOf, watchedMetrics } from './conditions.ts';
 import { builtinAlerts } from './definitions.ts';
+import { type ScrapedNode, scrapedMsMax } from './scraped_nodes.ts';
 
 const roundMs = 15_000;
 const resendMs = 60_000;
@@ -28,6 +29,8 @@ const lifetimeMs = 4 * resendMs;
 const pauseMs = 2 * 60_000;
 /** How long a node that has started may take to notice the problems of the cluster, and its own. */
 const settleMs = { cluster: 30_000, node: 2 * 60_000 };
+/** A query may fail for this long, as in a failover, before the rules count as having no data. */
+const doubtMsMax = 60_000;
 const stateKey = 'builtin/alerts';
 const stateLifetimeMs = 30 * 86_400_000;
 const commitDeadlineMs = 2_000;
@@ -39,6 +42,7 @@ export interface ReporterDeps {
   readonly quorum: { readonly mayActAlone: boolean };
   readonly disabled: readonly string[];
   readonly ruleGroups: () => Iterable<RuleGroupConfig>;
+  readonly scraped: (signal: AbortSignal) => Promise<readonly ScrapedNode[]>;
   /** Undefined while this node must send nothing. */
   readonly outgoing: () => OutgoingOptions | undefined;
   readonly send: (alerts: readonly PostedAlert[]) => Promise<unknown>;
@@ -49,18 +53,26 @@ export interface ReporterDeps {
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
 /** Annotations change all the time, and are no reason to write. */
-const signatureOf = ({ pending, firing }: SavedStates): string =>
-  JSON.stringify([pending, firing.map(([key, { annotations: _, ...alert }]) => [key, alert])]);
+const signatureOf = ({ pending, firing, job }: SavedStates): string =>
+  JSON.stringify([pending, job, firing.map(([key, { annotations: _, ...alert }]) => [key, alert])]);
 const emptyStates: SavedStates = { pending: [], firing: [] };
 
+/** For each name of a built-in alert, this has the expressions of the team's rules with that name. */
+type Namesakes = ReadonlyMap<string, readonly string[]>;
+
 /** A tenant or a restricted editor must not be able to replace a built-in alert. */
-function namesakesIn(groups: Iterable<RuleGroupConfig>): Set<string> {
-  const names = new Set<string>();
+function namesakesIn(groups: Iterable<RuleGroupConfig>): Namesakes {
+  const exprs = new Map<string, string[]>();
   for (const { rules, confinement } of groups)
-    for (const { alert } of confinement === undefined ? rules : [])
-      if (alert !== 'TorchringDiskFull' && Object.hasOwn(builtinAlerts, alert)) names.add(alert);
-  return names;
+    for (const { alert, expr } of confinement === undefined ? rules : [])
+      if (alert !== 'TorchringDiskFull' && Object.hasOwn(builtinAlerts, alert))
+        exprs.getOrInsert(alert, []).push(expr);
+  return exprs;
 }
+
+/** An expression that selects another job anywhere lacks at least a part of its data. */
+const readsJob = (expr: string, job: string): boolean =>
+  expr.matchAll(/\bjob\s*=\s*(["'`])(.*?)\1/g).every(([, , selected]) => selected === job);
 
 /** What the reporter forgets when another node takes its place. */
 class Term {
@@ -71,6 +83,8 @@ class Term {
   ended: { readonly alert: BuiltinAlert; readonly endsAtMs: number }[] = [];
   sent = { keys: '', atMs: 0 };
   hasWarned = false;
+  /** The time since which the query for the scraped nodes has failed. */
+  doubtSinceMs: number | undefined;
 }
 
 export class Reporter {
@@ -122,7 +136,11 @@ export class Reporter {
     if (outgoing === undefined) return this.#endTerm();
     this.#term ??= new Term();
     const term = this.#term;
-    const readings = await this.#read(signal);
+    const ruleNames = namesakesIn(this.#deps.ruleGroups());
+    const [readings, scraped] = await Promise.all([
+      this.#read(signal),
+      ruleNames.size === 0 ? [] : this.#deps.scraped(signal).catch(() => undefined),
+    ]);
     signal.throwIfAborted();
     const view = status.viewWith(
       new Map([...readings].map(([node, own]) => [node, own?.flatMap(({ problems }) => problems)])),
@@ -135,7 +153,10 @@ export class Reporter {
     const nowMs = Math.floor(clock.nowMs());
     this.#mergeStored(term, nowMs);
     const mayFire = !cluster.raft.lacksQuorum || quorum.mayActAlone;
-    const ruleNames = namesakesIn(this.#deps.ruleGroups());
+    term.doubtSinceMs = scraped === undefined ? (term.doubtSinceMs ?? nowMs) : undefined;
+    const jobs = (scraped ?? []).map(({ job }) => job).sort();
+    if (ruleNames.size === 0) term.states.job = undefined;
+    else if (!jobs.includes(term.states.job ?? '')) term.states.job = jobs[0] ?? term.states.job;
     const { firing, ended } = term.states.step(conditions, {
       nowMs,
       awakeSinceMs: this.#awakeSinceMs,
@@ -145,7 +166,8 @@ export class Reporter {
           ? nowMs - this.#awakeSinceMs >= settleMs.cluster
           : readings.get(node) !== undefined &&
             nowMs - (cluster.members.get(node)?.meta.startedAtMs ?? 0) >= settleMs.node,
-      isLeftToRule: this.#leavesToRule(ruleNames, view, readings, full.length > 0),
+      ruleNames,
+      isLeftToRule: this.#leavesToRule(ruleNames, view, scraped ?? [], full.length > 0),
     });
     // A rule of the same name may have raised the same alert, and then it decides when that ends.
     const own = ended.filter(
@@ -190,17 +212,29 @@ export class Reporter {
    * not true of `instance`, which depends on the scrape job.
    */
   #leavesToRule(
-    ruleNames: ReadonlySet<string>,
+    namesakes: Namesakes,
     { frozen, verdict }: ClusterOverview,
-    readings: ReadonlyMap<string, readonly Reading[] | undefined>,
+    scraped: readonly ScrapedNode[],
     isDiskFull: boolean,
   ): Round['isLeftToRule'] {
+    const { cluster, clock } = this.#deps;
+    const nowMs = clock.nowMs();
     const isHeld = frozen || isDiskFull || verdict.problems.some(({ code }) => code === 'data_unavailable');
-    const isScraped = [...readings.values()].some((own) => own?.some((one) => one.isScraped));
-    return ({ name, labels }, before) => {
-      if (!ruleNames.has(name) || before?.isLeftToRule === false) return false;
-      if (isHeld && before !== undefined) return true;
-      return isScraped && (!isHeld || labels?.['instance'] !== undefined);
+    const isUnknown = nowMs - (this.#term?.doubtSinceMs ?? -Infinity) < doubtMsMax;
+    const isNew = (id: string): boolean =>
+      nowMs - (cluster.members.get(id)?.meta.startedAtMs ?? 0) < scrapedMsMax;
+    return ({ name, labels, node }, before) => {
+      const exprs = namesakes.get(name);
+      if (exprs === undefined || before?.isLeftToRule === false) return false;
+      // A node that has just started may have yet to be scraped.
+      if (before !== undefined && (isHeld || isUnknown || isNew(node ?? cluster.nodeId))) return true;
+      // Any running node exports the problems of the cluster. A node of 0.10 does not export its ID.
+      const isAnyEnough = node === undefined || !this.#hasReadings(node);
+      const hasData = scraped.some(
+        ({ job, member }) =>
+          (isAnyEnough ? this.#isUp(member) : member === node) && exprs.some((expr) => readsJob(expr, job)),
+      );
+      return hasData && (!isHeld || labels?.['instance'] !== undefined);
     };
   }
 
@@ -226,7 +260,7 @@ export class Reporter {
     const { saved } = term.states;
     if (signatureOf(saved) === term.known || raft.lacksQuorum) return;
     const update =
-      saved.pending.length + saved.firing.length === 0
+      signatureOf(saved) === signatureOf(emptyStates)
         ? ({ space: 'rule', remove: stateKey } as const)
         : putJson('rule', stateKey, saved, nowMs + stateLifetimeMs);
     await raft.propose({ kind: 'updateEntries', updates: [update] }, commitDeadlineMs).then(

@@ -42,6 +42,15 @@ const reporterOf = ({ cluster }: RulesScene): VirtualNode =>
 const report = (node: VirtualNode, code: ProblemCode, severity: 'warning' | 'error'): void =>
   node.cluster?.problems.report({ code, severity, message: 'A test' });
 
+/** Stores the node's `_info` metrics, as a job of the cluster itself does. */
+async function scrape(scene: RulesScene, node: VirtualNode, job = 'torchring'): Promise<void> {
+  const text = await node.scrapeOwnMetrics();
+  for (const [, name = '', pairs = ''] of text.matchAll(/^(torchring_\w+_info)\{(.*)\} 1$/gm)) {
+    const labels = Array.from(pairs.matchAll(/(\w+)="([^"]*)"/g), ([, label, value]) => [label, value]);
+    await scene.write({ ...Object.fromEntries(labels), __name__: name, job, instance: `${node.id}:9090` }, 1);
+  }
+}
+
 test('a dead node pages once, also if it was the one that sends, and its return resolves that', () =>
   run({}, async (scene) => {
     const victim = reporterOf(scene);
@@ -131,7 +140,7 @@ test('a flag turns an alert off, and a rule of its name does so only while the n
       report(node, 'discovery_failed', 'error');
       const pages: string[] = [];
       for (let minute = 0; minute < 5; minute++) {
-        await node.scrapeOwnMetrics();
+        await scrape(scene, node);
         pages.push(...(await pagesIn(1, scene)));
       }
       assert.deepEqual(pages, ['TorchringReloadFailed']);
@@ -146,8 +155,57 @@ test('a rule of the same name does not keep the survivor of an outage from pagin
   });
   return run({ rules }, async (scene) => {
     const [survivor, ...victims] = scene.cluster.nodes as [VirtualNode, ...VirtualNode[]];
+    await scrape(scene, survivor);
     for (const node of victims) node.kill();
-    await survivor.scrapeOwnMetrics();
     assert.deepEqual(await pagesIn(1.75, scene), ['TorchringNoLeader']);
+  });
+});
+
+const rulesOf = (exprs: Readonly<Record<string, string>>): string =>
+  JSON.stringify({
+    groups: [{ name: 'g', rules: Object.entries(exprs).map(([alert, expr]) => ({ alert, expr })) }],
+  });
+
+test('a rule of the same name replaces nothing if only a server outside scrapes the node', () =>
+  run({ nodes: 1, rules: rulesOf({ TorchringError: 'none' }) }, async (scene) => {
+    const { node } = scene;
+    report(node, 'discovery_failed', 'error');
+    const pages: string[] = [];
+    for (let minute = 0; minute < 3; minute++) {
+      await node.scrapeOwnMetrics();
+      // The cluster in turn scrapes another one, whose node has the same ID.
+      await scene.write(
+        { __name__: 'torchring_node_info', job: 'torchring', member: node.id, group: 'x' },
+        1,
+      );
+      pages.push(...(await pagesIn(1, scene)));
+    }
+    assert.deepEqual(pages, [`TorchringError discovery_failed ${node.id}`]);
+  }));
+
+test('under another job, only rules that select it replace an alert, and an outage pages with that job', () => {
+  const rules = rulesOf({
+    TorchringReloadFailed: 'none{job="torchring"}',
+    TorchringError: 'none',
+    TorchringNoLeader: 'none',
+  });
+  return run({ rules }, async (scene) => {
+    const reporter = reporterOf(scene);
+    const [survivor, unscraped] = scene.cluster.nodes.filter((node) => node !== reporter) as [
+      VirtualNode,
+      VirtualNode,
+    ];
+    report(reporter, 'reload_failed', 'warning');
+    for (const node of [reporter, unscraped]) report(node, 'discovery_failed', 'error');
+    const pages: string[] = [];
+    for (let minute = 0; minute < 3; minute++) {
+      for (const node of [reporter, survivor]) await scrape(scene, node, 'monitoring');
+      pages.push(...(await pagesIn(1, scene)));
+    }
+    assert.deepEqual(pages, [`TorchringError discovery_failed ${unscraped.id}`, 'TorchringReloadFailed']);
+    for (const node of [reporter, unscraped]) node.kill();
+    await scene.cluster.pause(1.75 * minuteMs);
+    const labels = scene.sent.map(({ intent }) => intent.groupLabels);
+    assert.equal(labels.find(({ alertname }) => alertname === 'TorchringNoLeader')?.['job'], 'monitoring');
   });
 });
