@@ -26,3 +26,24 @@ test('a shard has all samples since its in-sync replicas were last replaced toge
   assert.equal(ageAfter('d', 'abc', 'b'), -Infinity);
   assert.equal(ageAfter('db', '', 'bd'), Infinity);
 });
+
+test('while other nodes may have a quorum, only the samples since this node lost it are present', () => {
+  const clock = new VirtualClock();
+  const view = new ClusterView('a', 1, clock);
+  const present = new PresentSamples(view, clock);
+  const shards = [{ owner: 'a', epoch: 1, replicas: ['a', 'b'], inSync: ['a', 'b'], holders: [] }];
+  const update = (lacksQuorum: boolean): void => {
+    view.update({ self: 'a', table: { version: 1, shards }, live: ['a', 'b'], lacksQuorum });
+    clock.advance(1_000);
+  };
+  update(false);
+  assert.equal(present.lookup()(), -Infinity);
+  assert.equal(present.lookup({ isTableOld: true })(), Infinity, 'the node may not have noticed yet');
+  const lostMs = clock.nowMs();
+  update(true);
+  update(true);
+  assert.equal(present.lookup({ isTableOld: true })(), lostMs);
+  assert.equal(present.lookup({ isTableOld: true, isLostEverywhere: true })(), -Infinity);
+  update(false);
+  assert.equal(present.lookup()(), -Infinity);
+});

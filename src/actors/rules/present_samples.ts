@@ -1,6 +1,7 @@
 /**
  * Knows since when the series of each shard have all their samples on live nodes. A query finds a series of a shard
  * whose replicas are all down only because a new owner has stored it again, so its earlier samples are missing.
+ * A node that is cut off from a quorum lacks the newest samples of any series that it has not stored since.
  */
 import type { Clock } from '../../lib/base/index.ts';
 import { type Labels, placementShard } from '../../lib/model/index.ts';
@@ -17,10 +18,19 @@ interface ShardHistory {
   readonly continuedSinceMs: number;
 }
 
+interface QuorumFacts {
+  /** Whether the shard table could not be confirmed. */
+  readonly isTableOld?: boolean;
+  /** Whether no other nodes can have had a quorum since this one lost it. */
+  readonly isLostEverywhere?: boolean;
+}
+
 export class PresentSamples {
   readonly #view: View;
   readonly #clock: Clock;
   #shards: readonly ShardHistory[] = [];
+  /** When this node noticed the loss of its quorum, on the monotonic clock. */
+  #quorumLostMs: number | undefined;
 
   constructor(view: View, clock: Clock) {
     this.#view = view;
@@ -30,6 +40,7 @@ export class PresentSamples {
 
   #follow(): void {
     const nowMs = this.#clock.monotonicMs();
+    this.#quorumLostMs = this.#view.hasQuorum ? undefined : (this.#quorumLostMs ?? nowMs);
     this.#shards = this.#view.state.table.shards.map(({ owner, inSync }, shard) => {
       // After a split, a shard continues the one that it was a part of.
       const before = this.#shards[shard % this.#shards.length];
@@ -58,10 +69,21 @@ export class PresentSamples {
     return inSync.some(isLive) ? ownedSinceMs : Number.POSITIVE_INFINITY;
   }
 
+  /** A sample from before this time may have a successor that only a quorum of other nodes has. */
+  #cutOffMs({ isTableOld, isLostEverywhere }: QuorumFacts): number {
+    // A node that cannot confirm its table may be cut off without having noticed.
+    if (this.#quorumLostMs === undefined)
+      return isTableOld ? Number.POSITIVE_INFINITY : Number.NEGATIVE_INFINITY;
+    return isLostEverywhere ? Number.NEGATIVE_INFINITY : this.#quorumLostMs;
+  }
+
   /** Returns the wall time since which a series has all its samples. Without labels, that holds for every series. */
-  lookup(): (series?: Labels) => number {
+  lookup(quorum: QuorumFacts = {}): (series?: Labels) => number {
     const offsetMs = this.#clock.nowMs() - this.#clock.monotonicMs();
-    const times = this.#shards.map((history, shard) => this.#sinceMsOf(history, shard) + offsetMs);
+    const cutOffMs = this.#cutOffMs(quorum);
+    const times = this.#shards.map(
+      (history, shard) => Math.max(this.#sinceMsOf(history, shard), cutOffMs) + offsetMs,
+    );
     const latestMs = times.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...times);
     const spread = new Set(this.#view.state.table.placement?.jobs.map(({ job }) => job));
     return (series) =>

@@ -251,7 +251,7 @@ export class RuleGroups {
       const onStored: RuleGroupDeps['onStored'] = (index, timeMs) => leases[index]?.wrote(timeMs);
       slot.onEnded?.();
       const made = new RuleGroup(group.config, options, {
-        ...sources.within(group.config.confinement),
+        ...sources.within(group.config.confinement, () => this.#authority.isLostEverywhere === true),
         ...deps,
         onStored,
       });

@@ -38,7 +38,7 @@ export interface RuleManagerDeps {
   readonly calls: Calls;
   readonly workers: Pick<LocalWorkers, 'layout' | 'get'>;
   readonly cluster: ClusterParts<'members' | 'raft' | 'shards'>;
-  readonly quorum: Pick<QuorumWatch, 'mayActAlone'>;
+  readonly quorum: Pick<QuorumWatch, 'mayActAlone' | 'isLostEverywhere'>;
   readonly clock: Clock;
   readonly log: Logger;
 }
@@ -113,6 +113,7 @@ export class RuleManager {
       ),
       hasQuorum: !cluster.raft.lacksQuorum && !cluster.shards.isProvisional,
       mayActAlone: quorum.mayActAlone,
+      isLostEverywhere: quorum.isLostEverywhere,
       hasOtherMembers: cluster.members.all().length > 1,
     };
   }

@@ -90,6 +90,8 @@ export class RuleSources {
     hasQueryLog: false,
   };
   #entrance: QueryEntrance;
+  /** Whether the last query could not confirm the shard table. */
+  #isTableOld = false;
 
   constructor(deps: RuleSourcesDeps) {
     this.#deps = deps;
@@ -118,9 +120,10 @@ export class RuleSources {
     this.#options = options;
   }
 
-  /** A confined group runs each query alone, because batches are not scoped. */
+  /** A confined group runs each query alone, because batches are not scoped. See QuorumWatch for `isLostEverywhere`. */
   within(
     confinement: Confinement | undefined,
+    isLostEverywhere: () => boolean = () => false,
   ): Pick<
     RuleGroupDeps,
     | 'query'
@@ -141,7 +144,7 @@ export class RuleSources {
       query: (expr, timeMs, signal, group, round) =>
         this.#query({ ...this.#specAt(timeMs), expr, round }, confinement, group, signal),
       certainResults: (expr, timeMs, signal, group, response) =>
-        this.#certainResults({ ...this.#specAt(timeMs), expr }, response, (spec) =>
+        this.#certainResults({ ...this.#specAt(timeMs), expr }, response, isLostEverywhere, (spec) =>
           this.#query(spec, confinement, group, signal),
         ),
       queryBatch: confinement === undefined ? this.#queryBatch : undefined,
@@ -207,13 +210,17 @@ export class RuleSources {
   async #certainResults(
     spec: QuerySpec,
     response: QueryResponse | undefined,
+    isLostEverywhere: () => boolean,
     query: (spec: QuerySpec) => Promise<QueryResponse>,
   ): Promise<VectorSample[]> {
     const { lookbackMs } = spec.limits;
     const reads = monotoneReads(this.#deps.queries.parse(spec.expr), lookbackMs);
     if (reads === undefined) return [];
     const { vector } = response ?? (await query(spec));
-    const presentSinceMs = this.#present.lookup();
+    const presentSinceMs = this.#present.lookup({
+      isTableOld: this.#isTableOld,
+      isLostEverywhere: isLostEverywhere(),
+    });
     const byLookback = Map.groupBy(vector, ({ labels }) => {
       const sinceMs = presentSinceMs(reads.isPerSeries ? labels : undefined);
       return Math.min(lookbackMs, Math.floor(spec.startMs - reads.reachMs - sinceMs));
@@ -262,6 +269,7 @@ export class RuleSources {
     let results: BatchResults | undefined;
     try {
       const isTableOld = !(await this.#table.isCurrent());
+      this.#isTableOld = isTableOld;
       signal.throwIfAborted();
       const result = await whenServing(() => execute({ ...spec, isTableOld }));
       results = ([] as BatchResults).concat(result);

@@ -20,7 +20,7 @@ const budgetMsMax = 5_000;
 
 type Deps = Pick<
   RuleGroupDeps,
-  'certainResults' | 'metricsRead' | 'expressionsOf' | 'configuredAtMs' | 'clock'
+  'certainResults' | 'metricsRead' | 'expressionsOf' | 'configuredAtMs' | 'clock' | 'shared'
 >;
 type ContextAt = (slotMs: number, signal: AbortSignal) => EvaluationContext;
 
@@ -40,6 +40,8 @@ export class CertainAlerts {
   async find(rule: AlertingRule, response: QueryResponse, step: Step): Promise<Certainty | undefined> {
     const { hold } = rule;
     if (!hold.needsCertainty(response) || this.#group.config.partialData === 'hold') return undefined;
+    // The quorum was lost during the query. The step is evaluated again once it is known whether other nodes may have one.
+    if (this.#deps.shared.isSuspended) return undefined;
     // A retry would see conditions that come and go between two steps.
     if (step.retriedSlotMs !== undefined && !hold.wasSuspended) return undefined;
     if (this.#readsRules(rule)) return undefined;

@@ -26,7 +26,7 @@ import type { RuleRun, Step } from './step.ts';
 import type { StepGaps } from './step_gaps.ts';
 import type { PartialDataPolicy, QueryResponse, Round, VectorSample } from './types.ts';
 
-type Deps = Omit<RuleGroupDeps, 'sendAlerts' | 'shared' | 'onRefusal' | 'reportGap'>;
+type Deps = Omit<RuleGroupDeps, 'sendAlerts' | 'onRefusal' | 'reportGap'>;
 
 /** The other parts of the group. */
 interface Parts {

@@ -16,7 +16,7 @@ export class QuorumWatch {
   readonly #listeners: (() => void)[] = [];
   readonly #unsubscribes: readonly (() => void)[];
   /** The current period without a leader. */
-  #period: { sinceMs: number; mayAct: boolean } | undefined;
+  #period: { sinceMs: number; mayAct: boolean; isLost?: boolean } | undefined;
 
   constructor(cluster: Cluster, clock: Clock, delayMs: number) {
     this.#cluster = cluster;
@@ -33,6 +33,11 @@ export class QuorumWatch {
 
   get mayActAlone(): boolean {
     return this.#period?.mayAct === true && this.#cluster.raft.leader() === undefined;
+  }
+
+  /** Whether every probe since the loss of the quorum has shown that the other voters have none either. */
+  get isLostEverywhere(): boolean {
+    return this.#period?.isLost === true;
   }
 
   onChange(listener: () => void): void {
@@ -57,8 +62,11 @@ export class QuorumWatch {
     if (verdict === 'elsewhere') period.sinceMs = nowMs;
     const hasWaited = period.mayAct || nowMs - period.sinceMs >= this.#delayMs;
     const mayAct = verdict === 'unknown' ? hasWaited : verdict !== 'elsewhere';
-    if (mayAct === period.mayAct) return;
+    const isLost = verdict === 'lost' && period.isLost !== false;
+    const isNews = mayAct !== period.mayAct || isLost !== this.isLostEverywhere;
     period.mayAct = mayAct;
+    period.isLost = isLost;
+    if (!isNews) return;
     for (const listener of this.#listeners) listener();
   }
 }

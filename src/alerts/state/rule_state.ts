@@ -34,6 +34,8 @@ export interface RuleAuthority {
   readonly hasQuorum: boolean;
   /** See QuorumWatch. */
   readonly mayActAlone: boolean;
+  /** See QuorumWatch. Default false. */
+  readonly isLostEverywhere?: boolean;
   readonly hasOtherMembers: boolean;
 }
 

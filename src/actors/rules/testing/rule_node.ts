@@ -123,7 +123,7 @@ export class RuleNode {
         shards: { isProvisional: false },
         members: { all: () => [] },
       }),
-      quorum: { mayActAlone: false },
+      quorum: { mayActAlone: false, isLostEverywhere: false },
     });
   }
 

@@ -1,6 +1,7 @@
 /** An incident during an outage of the cluster pages on time, unless the missing data could disprove it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Labels, WriteBatchBuilder } from '../../../../../src/lib/model/index.ts';
 import { RulesScene } from './rules_scene.ts';
 
 const pace = { lateMs: 20, copyMs: 20, diskMs: 0 };
@@ -45,6 +46,22 @@ class Outage {
 
   lose(fault: 'kill' | 'cutPower', ...nodes: string[]): void {
     for (const node of nodes) this.scene.cluster.node(node)[fault]();
+  }
+
+  /** Writes six series of each metric through node-2, every five seconds. A write may fail during a failover. */
+  async send(seconds: number, values: () => Record<string, number>): Promise<void> {
+    const { cluster } = this.scene;
+    for (let i = 0; i < seconds; i += 5) {
+      const builder = new WriteBatchBuilder();
+      for (const [name, value] of Object.entries(values()))
+        for (const instance of targets)
+          builder.add(Labels.fromRecord({ __name__: name, job: 'sent', instance }), this.scene.nowMs, value);
+      cluster
+        .node('node-2')
+        .ingest(builder.finish())
+        .catch(() => undefined);
+      await cluster.pause(Math.min(5, seconds - i) * 1000);
+    }
   }
 
   /** Lets the time pass, and compares the number of notifications by alert name and status. */
@@ -107,6 +124,26 @@ test('a node that is cut off for less than the delay pages for no target', () =>
     cluster.world.egress.faultOf = () => undefined;
     await outage.expect(60, {});
   }));
+
+test('a node that is cut off for longer than the delay starts no alert from a sample from before the cut', () => {
+  const rules = [
+    { alert: 'Silent', expr: 'time() - heartbeat > 60', for: '1m' },
+    { alert: 'Queue', expr: 'queue_length > 100', for: '1m' },
+    { alert: 'Window', expr: 'last_over_time(queue_length[3m]) > 100', for: '1m' },
+  ];
+  return Outage.run({ rules }, async (outage) => {
+    const { scene } = outage;
+    const values = (length: number) => () => ({ heartbeat: scene.nowMs / 1000, queue_length: length });
+    await outage.send(10, values(0));
+    // No evaluation sees this sample before the cut, so no alert is pending yet.
+    await outage.send(0.2, values(200));
+    scene.cluster.network.cut('node-1');
+    await outage.send(165, values(0));
+    scene.cluster.network.mend('node-1');
+    await outage.send(30, values(0));
+    await outage.expect(0, {});
+  });
+});
 
 test('a condition that comes and goes during a hold does not page', () =>
   Outage.run({ rules: [down], copies: 1 }, async (outage) => {
