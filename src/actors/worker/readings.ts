@@ -5,6 +5,8 @@ import { type CallHandlers, type WorkerCall, workerCall } from '../../lib/calls/
 const hourMs = 3_600_000;
 const pointIntervalMs = 10 * 60_000;
 const historyMs = 6 * hourMs + 2 * pointIntervalMs;
+/** After a longer time without a reading, as while a takeover waits, it is unknown when a counter grew. */
+const gapMsMax = 5 * 60_000;
 
 /** The series of a metric are added up, separately for each value of the label `by`. */
 export interface WatchedMetric {
@@ -19,7 +21,7 @@ export interface Trend {
   /** The value of the label `by`. */
   readonly of: string;
   readonly value: number;
-  /** The time since a reading last found a higher value than the one before. */
+  /** The time since a reading last found a higher value than one shortly before. */
   readonly grewAgoMs?: number | undefined;
   readonly hourAgo?: number | undefined;
   readonly sixHoursAgo?: number | undefined;
@@ -45,14 +47,19 @@ export class ThreadReadings {
   readonly #registry: Registry;
   readonly #clock: Clock;
   readonly #histories = new Map<string, History>();
+  /** The time of the last reading, or else of the thread's start, when all counters were 0. */
+  #readAtMs: number;
 
   constructor({ registry, clock }: { readonly registry: Registry; readonly clock: Clock }) {
     this.#registry = registry;
     this.#clock = clock;
+    this.#readAtMs = clock.monotonicMs();
   }
 
   async read(metrics: readonly WatchedMetric[]): Promise<Reading> {
     const trends: Trend[] = [];
+    const isAfterGap = this.#clock.monotonicMs() - this.#readAtMs > gapMsMax;
+    this.#readAtMs = this.#clock.monotonicMs();
     for (const { name, by, except } of metrics) {
       const sums = new Map<string, number>();
       for (const { labels, value } of (await this.#registry.getSingleMetric(name)?.get())?.values ?? []) {
@@ -60,15 +67,15 @@ export class ThreadReadings {
         const of = by === undefined ? '' : String(labels[by]);
         sums.set(of, (sums.get(of) ?? 0) + value);
       }
-      for (const [of, value] of sums) trends.push(this.#trendOf(name, of, value));
+      for (const [of, value] of sums) trends.push(this.#trendOf(name, of, value, isAfterGap));
     }
     return { problems: Problems.of(this.#registry).list(), trends };
   }
 
-  #trendOf(name: string, of: string, value: number): Trend {
+  #trendOf(name: string, of: string, value: number, isAfterGap: boolean): Trend {
     const nowMs = this.#clock.monotonicMs();
     const history = this.#histories.getOrInsert(`${name} ${of}`, { value: 0, points: [] });
-    if (value > history.value) history.grewAtMs = nowMs;
+    if (value > history.value && !isAfterGap) history.grewAtMs = nowMs;
     history.value = value;
     if (nowMs - (history.points.at(-1)?.atMs ?? -Infinity) >= pointIntervalMs)
       history.points = [

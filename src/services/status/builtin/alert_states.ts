@@ -1,5 +1,6 @@
 /** Turns conditions into pending, firing and resolved alerts. Pure. */
 import { builtinAlerts, type Condition } from './definitions.ts';
+import { hasCrashes, noStarts, type Starts } from './starts.ts';
 
 /** An alert outlasts the restart of the node that reports it, for so long. */
 const restartMsMax = 5 * 60_000;
@@ -21,6 +22,7 @@ export interface SavedStates {
   readonly pending: readonly (readonly [key: string, sinceMs: number])[];
   readonly firing: readonly (readonly [key: string, alert: BuiltinAlert])[];
   readonly job?: string | undefined;
+  readonly starts?: Starts | undefined;
 }
 
 export interface Round {
@@ -45,6 +47,7 @@ function labelsOf({ name, labels }: Condition): BuiltinAlert['labels'] {
 export class AlertStates {
   /** The job under which the team's rules find the nodes' metrics. It is saved, because an outage hides the metrics. */
   job: string | undefined;
+  starts: Starts = noStarts;
   #pending = new Map<string, number>();
   readonly #firing = new Map<string, BuiltinAlert>();
   readonly #seenMs = new Map<string, number>();
@@ -52,12 +55,15 @@ export class AlertStates {
   readonly #unconfirmed = new Set<string>();
 
   get saved(): SavedStates {
-    return { pending: [...this.#pending], firing: [...this.#firing], job: this.job };
+    // A healthy cluster saves nothing, because its starts matter to no alert.
+    const starts = this.#pending.size > 0 || hasCrashes(this.starts) ? this.starts : undefined;
+    return { pending: [...this.#pending], firing: [...this.#firing], job: this.job, starts };
   }
 
   /** Adds what another node, or an earlier run of this one, has saved. */
-  merge({ pending, firing, job }: SavedStates, nowMs: number): void {
+  merge({ pending, firing, job, starts }: SavedStates, nowMs: number): void {
     this.job ??= job;
+    this.starts = starts ?? this.starts;
     for (const [key, sinceMs] of pending) this.#pending.getOrInsert(key, sinceMs);
     for (const [key, alert] of firing) {
       if (this.#firing.has(key)) continue;

@@ -7,6 +7,7 @@ import type { ClusterLayout, ClusterMemberView } from '../../../server/api/index
 import { verdictOf } from '../verdict.ts';
 import { AlertStates } from './alert_states.ts';
 import { conditionsOf, watchedMetrics } from './conditions.ts';
+import { noStarts, startsAfter } from './starts.ts';
 
 const gibibyte = 2 ** 30;
 const member = (id: string, changes: Partial<ClusterMemberView> = {}): ClusterMemberView =>
@@ -28,11 +29,29 @@ const reported = (code: Problem['code'], severity: Problem['severity']) => ({
   problems: [{ node: 'b', code, severity, message: 'of a tenant' }],
 });
 
+const timeOf = (minute: number): string => new Date(minute * 60_000).toISOString();
+/** The nodes restart in turn, one every eight minutes. */
+const afterRestarts = (minute: number, count: number) => ({
+  members: ['a', 'b', 'c'].map((id, at) => {
+    const turns = [at, at + 3].filter((turn) => turn < count && 8 * turn <= minute);
+    return member(id, { since: timeOf(8 * (turns.at(-1) ?? -99)) });
+  }),
+});
+/** Node c crashes every eight minutes, and is back after one. */
+const crashing = (minute: number) => ({
+  members: [
+    ...['a', 'b'].map((id) => member(id, { since: timeOf(-99) })),
+    member('c', { since: timeOf(minute - (minute % 8)), state: minute % 8 === 7 ? 'dead' : 'alive' }),
+  ],
+});
+
 interface Minute {
   readonly view?: Partial<ClusterLayout>;
   /** The metrics of node a. */
   readonly metrics?: Readonly<Record<string, number>>;
   readonly labels?: Readonly<Record<string, string>>;
+  /** No node asks for readings, as while a takeover waits. */
+  readonly isSkipped?: boolean;
 }
 
 /** Runs a round each minute. Lists each alert's labels with the minute in which it fires, and that in which it ends. */
@@ -41,7 +60,11 @@ async function alertsOf(minutes: number, at: (minute: number) => Minute): Promis
   const readings = new ThreadReadings({ clock, registry });
   const found = new Map<string, string>();
   for (let minute = 0; minute <= minutes; minute++) {
-    const { view: changes, metrics = {}, labels = {} } = at(minute);
+    const { view: changes, metrics = {}, labels = {}, isSkipped } = at(minute);
+    if (isSkipped) {
+      await clock.advance(60_000);
+      continue;
+    }
     registry.clear();
     for (const [name, value] of Object.entries(metrics))
       new Gauge({ name, help: name, labelNames: Object.keys(labels), registers: [registry] }).set(
@@ -51,10 +74,12 @@ async function alertsOf(minutes: number, at: (minute: number) => Minute): Promis
     const controlGroup = { id: 'g', term: 1, voters: ['a', 'b', 'c'] };
     const healthy = { self: 'a', leader: 'a', version: 1, controlGroup, ...withC({}), ...shardOn('a', 'b') };
     const [view, nowMs] = [{ ...healthy, ...changes } as ClusterLayout, minute * 60_000];
+    states.starts = startsAfter(states.starts, view.members, nowMs);
     const conditions = conditionsOf({
       view: { ...view, verdict: verdictOf({ view, nowMs }) },
       trends: new Map([['a', (await readings.read(watchedMetrics)).trends]]),
       fullOwners: [],
+      starts: states.starts,
     });
     const round = { nowMs, awakeSinceMs: 0, mayFire: true, isSettled: () => true, isLeftToRule: () => false };
     const { firing, ended } = states.step(conditions, round);
@@ -63,7 +88,7 @@ async function alertsOf(minutes: number, at: (minute: number) => Minute): Promis
       const name = Object.values(rest).join(' ').replace('Torchring', '');
       const text = found.getOrInsert(name, `${name} ${minute}`);
       if (ended.includes(alert)) found.set(name, `${text}-${minute}`);
-      if (name !== 'Overloaded overloaded') assert.doesNotMatch(JSON.stringify(alert), /of a tenant/);
+      assert.doesNotMatch(JSON.stringify(alert), /of a tenant/);
     }
     await clock.advance(60_000);
   }
@@ -88,7 +113,7 @@ test('every error of a node pages after two minutes, unless its code has its own
       'no_quorum',
     ],
     ...['node_demoted', 'node_down', 'node_slow', 'notifications_failing', 'overloaded', 'reload_failed'],
-    'rules_failing',
+    ...['rules_failing', 'shadow_mismatch'],
   ]);
 });
 
@@ -96,10 +121,105 @@ test('a cluster that was told to run without a secret pages nobody', async () =>
   assert.deepEqual(await alertsOf(20, () => ({ view: reported('cluster_unauthenticated', 'warning') })), []);
 });
 
+test('the alert for a full disk gives the reasons of the disks, and only names the other errors', () => {
+  const problems = [
+    { node: 'a', code: 'disk_full', severity: 'error', message: 'No space left' },
+    ...reported('discovery_failed', 'error').problems,
+  ];
+  const layout = { self: 'a', leader: 'a', version: 1, problems, ...withC({}), ...shardOn('a', 'b') };
+  const view = layout as unknown as ClusterLayout;
+  const verdict = verdictOf({ view, nowMs: 0 });
+  const [{ description = '' } = {}] = conditionsOf({
+    view: { ...view, verdict },
+    trends: new Map(),
+    fullOwners: ['a'],
+    starts: noStarts,
+  });
+  assert.match(description, /^disk_full a: No space left.*\ndiscovery_failed b: Service discovery failing/);
+  assert.doesNotMatch(description, /of a tenant/);
+});
+
 const cases: readonly [what: string, minutes: number, at: (minute: number) => Minute, expected: string[]][] =
   [
     ['a warning', 20, () => ({ view: reported('clock_offset', 'warning') }), ['Warning clock_offset 15']],
     ['an overload', 2, () => ({ view: reported('overloaded', 'warning') }), ['Overloaded overloaded 1']],
+    [
+      'an overload that leaves targets unscraped',
+      2,
+      () => ({ view: reported('overloaded', 'error') }),
+      ['Overloaded overloaded 1', 'Error overloaded b 2'],
+    ],
+    [
+      'a switch from shadow mode that stops after two nodes',
+      30,
+      (minute) => ({ view: { ...reported('shadow_mismatch', 'error'), ...afterRestarts(minute, 2) } }),
+      ['Error shadow_mismatch b 23'],
+    ],
+    [
+      'a change of the secret that stops before the last of its six restarts',
+      50,
+      (minute) => ({ view: { ...reported('previous_secret', 'warning'), ...afterRestarts(minute, 5) } }),
+      ['Warning previous_secret 47'],
+    ],
+    [
+      'a node that keeps crashing while samples are refused and rules fail',
+      90,
+      (minute) => ({
+        view: crashing(minute),
+        metrics: {
+          torchring_tsdb_limited_samples_total: minute,
+          torchring_rule_evaluations_held_total: minute,
+        },
+      }),
+      ['RulesFailing 11', 'SamplesRefused 16', 'NodeCrashing c 24'],
+    ],
+    [
+      'a node that keeps crashing while the configurations differ',
+      90,
+      (minute) => ({ view: { ...reported('config_mismatch', 'warning'), ...crashing(minute) } }),
+      ['NodeCrashing c 24', 'Warning config_mismatch 31'],
+    ],
+    [
+      'a node that stops crashing',
+      90,
+      (minute) => ({ view: crashing(Math.min(minute, 24)) }),
+      ['NodeCrashing c 24-68'],
+    ],
+    [
+      'a node that is stopped and started many times',
+      60,
+      (minute) => ({
+        view: withC({ since: timeOf(minute - (minute % 8)), state: minute % 8 === 7 ? 'left' : 'alive' }),
+      }),
+      [],
+    ],
+    [
+      'a rollout during which rules fail',
+      30,
+      (minute) => ({
+        view: afterRestarts(minute, 3),
+        metrics: { torchring_rule_evaluations_held_total: Math.min(minute, 18) },
+      }),
+      [],
+    ],
+    [
+      'a takeover hours after a crash and a failed compaction, and then another crash',
+      330,
+      (minute) => ({
+        isSkipped: minute < 300,
+        metrics: {
+          torchring_thread_restarts_total: minute < 310 ? 1 : 2,
+          prometheus_tsdb_compactions_failed_total: 1,
+        },
+      }),
+      ['WorkerCrashed a 310-325'],
+    ],
+    [
+      'a crash before the first reading of a new node',
+      2,
+      (minute) => ({ isSkipped: minute < 1, metrics: { torchring_thread_restarts_total: 1 } }),
+      ['WorkerCrashed a 1'],
+    ],
     [
       'an old certificate',
       20,

@@ -4,7 +4,8 @@ import { isBalancingTo } from '../../../cluster/index.ts';
 import type { ProblemCode } from '../../../lib/base/index.ts';
 import type { ClusterOverview, StatusProblem } from '../../../server/api/index.ts';
 import { isHealthCode } from '../health_problems.ts';
-import type { BuiltinAlertName, Condition } from './definitions.ts';
+import { type BuiltinAlertName, builtinAlerts, type Condition } from './definitions.ts';
+import { crashingNodes, type Starts } from './starts.ts';
 
 const minuteMs = 60_000;
 const descriptionLengthMax = 4_000;
@@ -15,6 +16,7 @@ export interface Facts {
   readonly trends: ReadonlyMap<string, readonly Trend[]>;
   /** The owners of shards whose disks are full. */
   readonly fullOwners: readonly string[];
+  readonly starts: Starts;
 }
 
 const metrics = {
@@ -58,7 +60,18 @@ const quietWarnings: ReadonlySet<ProblemCode> = new Set([
 /** An upgrade may rest for a day, while a team watches the new release. */
 const upgradeWarnings: ReadonlySet<ProblemCode> = new Set(['upgrade_pending', 'version_held'] as const);
 /** These last for as long as a rollout does. */
-const rolloutWarnings: ReadonlySet<ProblemCode> = new Set(['config_mismatch', 'settings_mismatch'] as const);
+const rolloutProblems: ReadonlySet<ProblemCode> = new Set([
+  'config_mismatch',
+  'settings_mismatch',
+  'shadow_mismatch',
+  'previous_secret',
+] as const);
+/** Their reasons concern only disks. */
+const diskCodes: ReadonlySet<ProblemCode> = new Set([
+  'disk_full',
+  'raft_log_unwritable',
+  'split_stalled',
+] as const);
 /** A full disk causes many problems, and its alert lists them. */
 const besideFullDisk: ReadonlySet<BuiltinAlertName> = new Set([
   'TorchringDiskFull',
@@ -76,23 +89,24 @@ const rulesFailing = {
 } as const;
 
 export function conditionsOf(facts: Facts): Condition[] {
-  const { view, trends, fullOwners } = facts;
-  // It changes whenever a node starts.
-  const rollout =
-    view.members
-      .flatMap(({ state, since }) => (state === 'alive' ? since : []))
-      .sort()
-      .at(-1) ?? '';
+  const { view, trends, fullOwners, starts } = facts;
   const all = [
     ...view.verdict.problems.flatMap((problem) =>
-      (problem.nodes.length > 0 ? problem.nodes : ['']).flatMap((id) =>
-        ofProblem(problem, id, view, rollout),
-      ),
+      (problem.nodes.length > 0 ? problem.nodes : ['']).flatMap((id) => ofProblem(problem, id, facts)),
     ),
     ...[...trends].flatMap(([node, own]) =>
-      own.flatMap((trend) => ofTrend(trend, own, node, rollout) ?? []).map((one) => ({ ...one, node })),
+      own
+        .flatMap((trend) => ofTrend(trend, own, node, starts.episode) ?? [])
+        .map((one) => ({ ...one, node })),
     ),
-    ...ofLayout(facts, rollout),
+    ...ofLayout(facts),
+    ...crashingNodes(starts).map(
+      (member): Condition => ({
+        name: 'TorchringNodeCrashing',
+        labels: { member },
+        summary: `Torchring node ${member} keeps crashing.`,
+      }),
+    ),
   ];
   if (fullOwners.length === 0) return all;
   return [
@@ -101,10 +115,20 @@ export function conditionsOf(facts: Facts): Condition[] {
   ];
 }
 
+/** A node's own reason may quote a tenant's rules, queries or labels, which the receiver may not be allowed to see. */
+function descriptionOf({ scope, title, reason, remedy }: StatusProblem, isPublic = false): string {
+  return scope === 'cluster' || isPublic
+    ? `${reason}. ${remedy}`
+    : `${title}; "torchring cluster status" shows the reason. ${remedy}`;
+}
+
 function diskFull({ view, fullOwners }: Facts): Condition {
   const errors = view.verdict.problems
     .filter(({ severity, code }) => severity === 'error' || code === 'split_stalled')
-    .map(({ code, nodes, reason, remedy }) => `${[code, ...nodes].join(' ')}: ${reason}. ${remedy}`);
+    .map(
+      (problem) =>
+        `${[problem.code, ...problem.nodes].join(' ')}: ${descriptionOf(problem, diskCodes.has(problem.code))}`,
+    );
   return {
     name: 'TorchringDiskFull',
     summary: `The disk of ${fullOwners.join(', ')} is full or failing. Samples are lost, and no other alert can fire or resolve.`,
@@ -112,17 +136,24 @@ function diskFull({ view, fullOwners }: Facts): Condition {
   };
 }
 
-function ofProblem(problem: StatusProblem, id: string, view: ClusterOverview, rollout: string): Condition[] {
-  const { code, scope, severity, title, reason, remedy } = problem;
-  // A node's own reason may quote a tenant's rules or labels, which the receiver may not be allowed to see.
-  const description =
-    scope === 'cluster' || code === 'overloaded'
-      ? `${reason}. ${remedy}`
-      : `${title}; "torchring cluster status" shows the reason. ${remedy}`;
+function ofProblem(problem: StatusProblem, id: string, { view, trends, starts }: Facts): Condition[] {
+  const { code, scope, severity } = problem;
+  const description = descriptionOf(problem);
   const common = { description, ...(scope === 'node' ? { node: id } : { episode: id }) };
   const own = ownAlertOf(problem, id);
-  if (own !== undefined) return [{ ...common, ...own }];
+  const ownAlerts = own === undefined ? [] : [{ ...common, ...own }];
+  // An overload that is an error leaves targets unscraped, which a warning would understate.
+  if (own !== undefined && !(code === 'overloaded' && severity === 'error')) return ownAlerts;
+  const ofRollout = rolloutProblems.has(code) && {
+    episode: starts.rollout,
+    forMinutes: builtinAlerts.TorchringWarning.forMinutes,
+  };
   if (severity === 'error') {
+    // A node of 0.10 reports no trends, so its counter of failures is unknown.
+    if (code === 'notifications_failing' && trends.get(id)?.length === 0)
+      return [
+        { ...common, name: 'TorchringNotificationsFailing', summary: 'Notifications fail.', forMinutes: 2 },
+      ];
     const isSlowNode = view.verdict.problems.some((one) => isHealthCode(one.code));
     if (
       code === 'node_demoted' ||
@@ -134,7 +165,17 @@ function ofProblem(problem: StatusProblem, id: string, view: ClusterOverview, ro
     const about = code === 'cpu_short' ? '' : id;
     const labels = { code, [scope === 'node' ? 'instance' : 'member']: about };
     const summary = `Torchring reports ${code}${about && ` for node ${about}`}.`;
-    return [{ ...common, name: 'TorchringError', labels, summary, episode: about }];
+    return [
+      ...ownAlerts,
+      {
+        ...common,
+        name: 'TorchringError',
+        labels,
+        summary,
+        episode: about,
+        ...(code === 'shadow_mismatch' && ofRollout),
+      },
+    ];
   }
   if (quietWarnings.has(code)) return [];
   const warning: Condition = {
@@ -143,7 +184,7 @@ function ofProblem(problem: StatusProblem, id: string, view: ClusterOverview, ro
     labels: { code },
     summary: `Torchring reports ${code}.`,
     ...(upgradeWarnings.has(code) && { forMinutes: 24 * 60 }),
-    ...(rolloutWarnings.has(code) && { episode: rollout }),
+    ...ofRollout,
   };
   // A node that has just started takes a node that was stopped long ago for one that is restarting.
   return code === 'node_stopped'
@@ -192,17 +233,16 @@ function ownAlertOf({ code }: StatusProblem, id: string): Condition | undefined 
 const grewWithin = ({ grewAgoMs = Infinity }: Trend, minutes: number): boolean =>
   grewAgoMs < minutes * minuteMs;
 
-function ofTrend(trend: Trend, all: readonly Trend[], node: string, rollout: string): Condition | undefined {
+function ofTrend(trend: Trend, all: readonly Trend[], node: string, episode: string): Condition | undefined {
   const { name, of, value, hourAgo = 0, sixHoursAgo = value } = trend;
   const when = (holds: boolean, alert: BuiltinAlertName, summary: string): Condition | undefined =>
     holds ? { name: alert, labels: { instance: node }, summary } : undefined;
-  if (ruleFailures.includes(name))
-    return grewWithin(trend, 5) ? { ...rulesFailing, episode: rollout } : undefined;
+  if (ruleFailures.includes(name)) return grewWithin(trend, 5) ? { ...rulesFailing, episode } : undefined;
   if (refusedSamples.includes(name) && grewWithin(trend, 5))
     return {
       name: 'TorchringSamplesRefused',
       summary: 'Torchring keeps refusing samples.',
-      episode: rollout,
+      episode,
     };
   if (name === notificationFailures && grewWithin(trend, 15)) {
     const summary = `Notifications through ${of} failed.`;
@@ -238,7 +278,7 @@ function ofTrend(trend: Trend, all: readonly Trend[], node: string, rollout: str
   }
 }
 
-function ofLayout({ view, trends }: Facts, rollout: string): Condition[] {
+function ofLayout({ view, trends, starts }: Facts): Condition[] {
   const { members, shards, self, verdict, takeover } = view;
   const trendOf = (node: string, name: string) => trends.get(node)?.find((trend) => trend.name === name);
   const alive = members.filter(({ state }) => state === 'alive');
@@ -262,7 +302,7 @@ function ofLayout({ view, trends }: Facts, rollout: string): Condition[] {
   const needed = trendOf(self, metrics.nodesNeeded)?.value ?? 0;
   if (needed > alive.filter(({ role }) => role === 'node').length) {
     const summary = `Torchring needs ${needed} nodes for its load. Run "torchring cluster capacity".`;
-    conditions.push({ name: 'TorchringNeedsNodes', summary, node: self, episode: rollout, ...wait });
+    conditions.push({ name: 'TorchringNeedsNodes', summary, node: self, episode: starts.episode, ...wait });
   }
 
   // A move keeps every shard fully replicated, and may take hours. Only a drain that has stopped is a fault.

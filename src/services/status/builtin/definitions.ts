@@ -12,6 +12,7 @@ export interface Definition {
 
 export type BuiltinAlertName = `Torchring${
   | 'NodeDown'
+  | 'NodeCrashing'
   | 'NodeSlow'
   | 'NoLeader'
   | 'TwoNodes'
@@ -35,6 +36,7 @@ export type BuiltinAlertName = `Torchring${
 
 export const builtinAlerts: Readonly<Record<BuiltinAlertName, Definition>> = {
   TorchringNodeDown: critical(2, troubleshoot('nodes.md#a-node-is-down')),
+  TorchringNodeCrashing: warning(0, troubleshoot('alerts.md#a-node-keeps-crashing')),
   TorchringNodeSlow: critical(2, troubleshoot('nodes.md#a-node-is-slow')),
   TorchringNoLeader: critical(1, troubleshoot('nodes.md#no-leader')),
   TorchringTwoNodes: warning(30, troubleshoot('nodes.md#only-two-nodes-are-running')),

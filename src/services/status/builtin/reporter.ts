@@ -18,9 +18,11 @@ import type { ClusterOverview } from '../../../server/api/index.ts';
 import { fullOwners } from '../../../storage/shards/index.ts';
 import type { ClusterStatus } from '../cluster_status.ts';
 import { AlertStates, type BuiltinAlert, type Round, type SavedStates } from './alert_states.ts';
+import { readingsOfOlderNode } from './compat/readings_0_10.ts';
 import { conditionsOf, watchedMetrics } from './conditions.ts';
 import { builtinAlerts } from './definitions.ts';
 import { type ScrapedNode, scrapedMsMax } from './scraped_nodes.ts';
+import { startsAfter } from './starts.ts';
 
 const roundMs = 15_000;
 const resendMs = 60_000;
@@ -53,8 +55,8 @@ export interface ReporterDeps {
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
 /** Annotations change all the time, and are no reason to write. */
-const signatureOf = ({ pending, firing, job }: SavedStates): string =>
-  JSON.stringify([pending, job, firing.map(([key, { annotations: _, ...alert }]) => [key, alert])]);
+const signatureOf = ({ pending, firing, job, starts }: SavedStates): string =>
+  JSON.stringify([pending, job, starts, firing.map(([key, { annotations: _, ...alert }]) => [key, alert])]);
 const emptyStates: SavedStates = { pending: [], firing: [] };
 
 /** For each name of a built-in alert, this has the expressions of the team's rules with that name. */
@@ -145,13 +147,16 @@ export class Reporter {
     const view = status.viewWith(
       new Map([...readings].map(([node, own]) => [node, own?.flatMap(({ problems }) => problems)])),
     );
-    const trends = new Map([...readings].map(([node, own = []]) => [node, own.flatMap((one) => one.trends)]));
-    const full = this.#fullOwners();
-    const conditions = conditionsOf({ view, trends, fullOwners: full }).filter(
-      ({ name }) => !disabled.includes(name),
+    const trends = new Map(
+      [...readings].flatMap(([node, own]) => (own ? [[node, own.flatMap((one) => one.trends)]] : [])),
     );
+    const full = this.#fullOwners();
     const nowMs = Math.floor(clock.nowMs());
     this.#mergeStored(term, nowMs);
+    term.states.starts = startsAfter(term.states.starts, view.members, nowMs);
+    const conditions = conditionsOf({ view, trends, fullOwners: full, starts: term.states.starts }).filter(
+      ({ name }) => !disabled.includes(name),
+    );
     const mayFire = !cluster.raft.lacksQuorum || quorum.mayActAlone;
     term.doubtSinceMs = scraped === undefined ? (term.doubtSinceMs ?? nowMs) : undefined;
     const jobs = (scraped ?? []).map(({ job }) => job).sort();
@@ -191,11 +196,13 @@ export class Reporter {
     const { cluster, calls } = this.#deps;
     const nodes = cluster.members
       .all()
-      .flatMap(({ state, meta: { id } }) => (state === 'alive' && this.#hasReadings(id) ? id : []))
+      .flatMap(({ state, meta: { id } }) => (state === 'alive' ? id : []))
       .sort();
-    const all = await Promise.all(
-      nodes.map((node) => calls.node(node, readingsCall, watchedMetrics, { signal }).catch(() => undefined)),
-    );
+    const read = (node: string): Promise<Reading[]> =>
+      this.#hasReadings(node)
+        ? calls.node(node, readingsCall, watchedMetrics, { signal })
+        : readingsOfOlderNode(calls, node, signal);
+    const all = await Promise.all(nodes.map((node) => read(node).catch(() => undefined)));
     return new Map(nodes.map((node, at) => [node, all[at]]));
   }
 

@@ -161,6 +161,19 @@ test('a rule of the same name does not keep the survivor of an outage from pagin
   });
 });
 
+test('a node that keeps crashing pages, also if it is the one that sends', () =>
+  run({}, async (scene) => {
+    const pages: string[] = [];
+    const victim = reporterOf(scene);
+    for (let crash = 0; crash < 3; crash++) {
+      victim.kill();
+      await scene.cluster.pause(50_000);
+      await victim.start();
+      pages.push(...(await pagesIn(3, scene)));
+    }
+    assert.deepEqual(pages, [`TorchringNodeCrashing ${victim.id}`]);
+  }));
+
 const rulesOf = (exprs: Readonly<Record<string, string>>): string =>
   JSON.stringify({
     groups: [{ name: 'g', rules: Object.entries(exprs).map(([alert, expr]) => ({ alert, expr })) }],
