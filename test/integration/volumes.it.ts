@@ -20,6 +20,7 @@ const anonymousNode = {
     '--cluster.name=compose',
     '--cluster.join=node:7946',
     '--cluster.expect=3',
+    '--cluster.insecure',
     '--cluster.shards=128',
     '--web.enable-remote-write-receiver',
   ],

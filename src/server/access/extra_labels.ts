@@ -54,10 +54,10 @@ function narrow(request: FastifyRequest): void {
 }
 
 function narrowed(permit: Permit, { role }: RouteAccess, labels: Label[], filters: SeriesScope[]): Permit {
-  if (role !== 'writer') {
-    const selector = labels.map(([name, value]) => ({ type: MatchType.Equal, name, value }));
-    return { ...permit, scope: intersection(permit.scope, [[selector], ...filters]) };
-  }
+  const selector = labels.map(([name, value]) => ({ type: MatchType.Equal, name, value }));
+  // A writer's series have the labels once they are set, and its metadata belongs to that scope.
+  const scope = intersection(permit.scope, [[selector], ...filters]);
+  if (role !== 'writer') return { ...permit, scope };
   const values = new Map(permit.tenant && [[permit.tenant.label, permit.tenant.value]]);
   for (const [name, value] of labels) {
     if (name.startsWith('__')) throw new Denial(400, `extra_label cannot set the reserved label ${name}`);
@@ -68,7 +68,7 @@ function narrowed(permit: Permit, { role }: RouteAccess, labels: Label[], filter
       );
   }
   const extraLabels = [...new Map(labels)];
-  return { ...permit, scope: intersection(permit.scope, filters), ...(labels.length > 0 && { extraLabels }) };
+  return { ...permit, scope, ...(labels.length > 0 && { extraLabels }) };
 }
 
 /** Undefined for all series. */

@@ -6,7 +6,7 @@ import { peerPath, skipWithoutPeers } from '../../../src/lib/base/testing/peer.t
 import { freePorts } from '../../../src/lib/base/testing/ports.ts';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';
-import { otlp } from '../../e2e/access/requests.ts';
+import { otlp, writeHelp } from '../../e2e/access/requests.ts';
 import { startVictoriaMetrics } from '../../e2e/remote_storage/receivers.ts';
 import { query } from '../../harness/api.ts';
 import { Server } from '../../harness/child.ts';
@@ -54,6 +54,7 @@ test('extra labels and filters', { skip: skipWithoutPeers }, async (context) => 
     '--web.enable-otlp-receiver',
     '--web.enable-pushgateway',
     '--web.enable-admin-api',
+    `--alertmanager.config.file=${files.file('alertmanager.yml', '{route: {receiver: r}, receivers: [{name: r}]}')}`,
   ];
   const config = files.file('prometheus.yml', 'global: {scrape_interval: 1s}');
   const [node] = (await startCluster(context, 2, config, flags)) as [TestNode];
@@ -157,6 +158,21 @@ test('extra labels and filters', { skip: skipWithoutPeers }, async (context) => 
       await send('torchring-nobody', '/api/v1/write', writeBody(1)),
       /^400 .*outside your selectors/,
     );
+  });
+
+  await context.test('posted alerts are labelled, and metadata belongs to its sender', async () => {
+    const alerts = '/alertmanager/api/v2/alerts';
+    const body = JSON.stringify([{ labels: { alertname: 'Posted', team: 'shop' } }]);
+    assert.match(await send('torchring-pay', alerts, body, { 'content-type': 'application/json' }), /^200/);
+    await node.waitFor('the alert', async () => /"team":"pay"/.test(await send('torchring-pay', alerts)));
+    assert.equal((await send('torchring-shop', alerts)).trim(), '200 []');
+
+    const confined = { url: vmauth.url } as TestNode;
+    await writeHelp(confined, { authorization: 'Bearer torchring-pay' }, 'orders', 'Written by pay');
+    await node.waitFor('the help text', async () =>
+      /Written by pay/.test(await send('torchring-pay', '/api/v1/metadata')),
+    );
+    assert.doesNotMatch(await send('torchring-shop', '/api/v1/metadata'), /Written by pay/);
   });
 
   await context.test('routes that cannot obey refuse, and so do mistakes', async () => {

@@ -17,7 +17,12 @@ test('the .deb refuses an upgrade after which the node would not start', (contex
     return spawnSync(join(root, 'build/debian/preinst'), [action], { env, encoding: 'utf8' });
   };
   const seeds = 'TORCHRING_CLUSTER_JOIN="a,b"\n';
-  for (const lines of [seeds, 'TORCHRING_CLUSTER_EXPECT=3\n', `${seeds}TORCHRING_CLUSTER_SECRET_FILE=""\n`]) {
+  for (const lines of [
+    seeds,
+    'TORCHRING_CLUSTER_EXPECT=3\n',
+    `${seeds}TORCHRING_CLUSTER_SECRET_FILE=""\n`,
+    `${seeds}TORCHRING_CLUSTER_INSECURE=false\n`,
+  ]) {
     const { status, stderr } = run('upgrade', lines);
     assert.equal(status, 1, lines);
     assert.match(stderr, /Add TORCHRING_CLUSTER_INSECURE=true/);

@@ -58,6 +58,8 @@ export async function startDemoCluster({
       `--cluster.secret-file=${processes.directory}/secret`,
       '--cluster.name=shop',
       '--web.enable-admin-api',
+      // The faults would page after some minutes, in whichever test runs then.
+      '--alerts.builtin.disable=all',
       '--enable-feature=exemplar-storage,native-histograms',
     ],
   }));

@@ -118,11 +118,15 @@ function withTenant(silence: Silence, tenant: Permit['tenantMatcher']): Silence 
   };
 }
 
-function admitAlerts(alerts: readonly Alert[], { scope, tenant }: Permit): readonly Alert[] {
+function admitAlerts(
+  alerts: readonly Alert[],
+  { scope, tenant, extraLabels = [] }: Permit,
+): readonly Alert[] {
+  const set = { ...Object.fromEntries(extraLabels), ...(tenant && { [tenant.label]: tenant.value }) };
   const admitted =
-    tenant === undefined
+    Object.keys(set).length === 0
       ? alerts
-      : alerts.map((alert) => ({ ...alert, labels: { ...alert.labels, [tenant.label]: tenant.value } }));
+      : alerts.map((alert) => ({ ...alert, labels: { ...alert.labels, ...set } }));
   if (scope === undefined) return admitted;
   const isInScope = scopeTest(scope);
   const outside = admitted.findIndex(({ labels }) => !isInScope(Labels.fromRecord(labels)));
