@@ -10,6 +10,7 @@ const probeIntervalMs = 1_000;
 /**
  * `elsewhere`: a voter has a leader. `unknown`: the silent voters are enough for a quorum. `lost`: they are not.
  * `seemsLost`: they are not, if a proxy is right that some voters have stopped.
+ * A verdict takes a refused connection for a stopped voter, so writes and reads depend on `isPossible` instead.
  */
 export type QuorumVerdict = 'elsewhere' | 'unknown' | 'seemsLost' | 'lost';
 
@@ -43,10 +44,12 @@ export class Minority {
     return this.#period && this.#verdictOf(this.#period);
   }
 
-  /** Whether other nodes may have a quorum without this one, and so may store samples that it does not know of. */
+  /**
+   * Whether other nodes may have a quorum without this one, and so may store samples that it does not know of. Every
+   * unreachable voter may be running, because a firewall refuses connections just as the host of a stopped node does.
+   */
   get isPossible(): boolean {
-    const { verdict } = this;
-    return verdict !== undefined && verdict !== 'lost';
+    return this.verdict === 'elsewhere' || this.unreachable.length >= this.#quorum();
   }
 
   /** The voters that do not respond, sorted. Empty while this node has a quorum. */
@@ -80,11 +83,15 @@ export class Minority {
     return this.#deps.voters().filter((id) => id !== this.#deps.selfId);
   }
 
+  #quorum(): number {
+    return quorumOf(this.#deps.voters().length);
+  }
+
   #verdictOf(period: Period): QuorumVerdict {
     const states = this.#others().map((id) => period.states.get(id) ?? 'silent');
     if (this.#deps.awaitsQuorum() || states.includes('hasLeader')) return 'elsewhere';
     const count = (state: NodeState): number => states.filter((one) => one === state).length;
-    const quorum = quorumOf(this.#deps.voters().length);
+    const quorum = this.#quorum();
     if (count('silent') >= quorum) return 'unknown';
     return count('silent') + count('seemsStopped') >= quorum ? 'seemsLost' : 'lost';
   }

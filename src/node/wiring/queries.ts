@@ -9,7 +9,8 @@ import type { ClusterContext } from './context.ts';
 function otherQuorum({ nodeId, raft, minority }: ClusterContext['cluster']): string[] | undefined {
   const voters = raft.group()?.voters ?? [];
   const isNeeded = voters.length <= 2 && voters.includes(nodeId);
-  return isNeeded || minority.verdict === 'lost' ? undefined : minority.unreachable;
+  const isRuledOut = minority.verdict !== undefined && !minority.isPossible;
+  return isNeeded || isRuledOut ? undefined : minority.unreachable;
 }
 
 export function wireQueries(context: ClusterContext, table: PresentTable): QueryService {

@@ -58,7 +58,9 @@ const untilGap = (node: TestNode, wanted: string): Promise<void> =>
   );
 
 export async function writeDoubtCluster(nodes: TestNodes, program: string): Promise<void> {
-  const spec = doubtSpec(nodes, writtenAtMs);
+  // One node takes writes alone. The option is a variable, because releases before 0.11.0 refuse the flag.
+  const environment = { TORCHRING_CLUSTER_MINORITY_WRITES: 'accept' };
+  const spec = { ...doubtSpec(nodes, writtenAtMs), environment };
   const members = await nodes.addCluster(3, (i) => ({ ...spec, program, name: doubtNames[i] as string }));
   const [a, b, c] = members as [TestNode, TestNode, TestNode];
   await Promise.all(members.map((node) => node.restart()));

@@ -49,7 +49,10 @@ async function assertSamples(nodes: readonly TestNode[], name: string, expected:
 }
 
 test('a deletion keeps its place among the writes', async (context) => {
-  const nodes = await startAdminCluster(context, 3, ['--cluster.shards=12']);
+  const nodes = await startAdminCluster(context, 3, [
+    '--cluster.shards=12',
+    '--cluster.minority-writes=accept',
+  ]);
   const [a, b, c] = nodes as [TestNode, TestNode, TestNode];
 
   await context.test(

@@ -27,6 +27,26 @@ const nowMs = ({ world }: VirtualCluster): number => Math.floor(world.clock.nowM
 const write = (cluster: VirtualCluster, node: VirtualNode) =>
   node.receive((remote) => remote.write(pushedBody(1, series, nowMs(cluster)), 1, never, {}));
 
+/** The query is that of a client that does not send `partial_response`. */
+function read(cluster: VirtualCluster, node: VirtualNode) {
+  const range = { startMs: nowMs(cluster), endMs: nowMs(cluster), stepMs: 1, instant: true };
+  const limits = { samplesMax: 1_000, timeoutMs: 10_000, lookbackMs: 300_000 };
+  const spec = {
+    expr: 'sum(m)',
+    ...range,
+    limits,
+    seriesMax: 0,
+    partialResponse: 'unlessUnreachable',
+  } as const;
+  return node.use(({ queries }) => queries.query(spec, never, {}));
+}
+
+async function recover(cluster: VirtualCluster, survivor: VirtualNode, lost: VirtualNode[]): Promise<void> {
+  const gone = lost.map(({ id }) => id);
+  await survivor.use(({ recovery }) => recovery.run(gone, true));
+  await cluster.pause(10_000);
+}
+
 const problems = (node: VirtualNode): string => JSON.stringify(node.cluster?.problems.list());
 
 test('a node that is cut off acknowledges no write, also none that was under way, and the others do', () =>
@@ -54,14 +74,23 @@ test('the survivor of a rack failure refuses writes, also after a restart, until
     await survivor.start();
     await cluster.pause(15_000);
     assert.equal((await write(cluster, survivor)).status, 503);
-    await survivor.use(({ recovery }) =>
-      recovery.run(
-        lost.map(({ id }) => id),
-        true,
-      ),
-    );
-    await cluster.pause(10_000);
+    await recover(cluster, survivor, lost);
     assert.equal((await write(cluster, survivor)).status, 204);
+  }));
+
+test('refused connections, which a firewall also causes, fail writes and reads until the cluster is recovered', () =>
+  stage({ copies: 3 }, async (cluster, [survivor, ...lost]) => {
+    assert.equal((await write(cluster, survivor)).status, 204);
+    for (const node of lost) node.kill();
+    await cluster.pause(15_000);
+    assert.equal((await write(cluster, survivor)).status, 503);
+    assert.match(problems(survivor), /"writes_refused","severity":"error".*node-2, node-3 may have a quorum/);
+    await assert.rejects(read(cluster, survivor), /nodes node-2, node-3 may have a quorum/);
+
+    await recover(cluster, survivor, lost);
+    assert.equal((await write(cluster, survivor)).status, 204);
+    assert.doesNotMatch(problems(survivor), /writes_refused/);
+    await read(cluster, survivor);
   }));
 
 const cutFirst = (cluster: VirtualCluster): void => cluster.network.cut('node-1');
@@ -74,7 +103,7 @@ const cases: [string, Partial<ClusterShape>, (cluster: VirtualCluster) => void, 
   ],
   ['as one of two nodes', { nodes: 2 }, cutFirst, 204],
   ['apart from its peer and the witness', { nodes: 2, hasWitness: true }, cutFirst, 503],
-  ['when the others have stopped', {}, ({ nodes }) => nodes.slice(1).map((node) => node.kill()), 204],
+  ['as the survivor of two nodes', { nodes: 2 }, (cluster) => cluster.node('node-2').kill(), 204],
 ];
 for (const [name, shape, injure, status] of cases) {
   test(`a node without a quorum responds with ${status} ${name}`, () =>
