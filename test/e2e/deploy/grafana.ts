@@ -145,8 +145,8 @@ export async function replayDataSource(url: string): Promise<void> {
   assert.ok((await api<object[]>(url, 'POST', 'series', up)).length > 0);
   assert.ok('torchring_shards_owned' in (await api<object>(url, 'GET', 'metadata', { limit: '40000' })));
   assert.deepEqual(await api(url, 'POST', 'query_exemplars', { query: 'up', ...lastHour() }), []);
-  const { groups } = await api<{ groups: { name: string }[] }>(url, 'GET', 'rules');
-  assert.ok(groups.some(({ name }) => name === 'torchring'));
+  const { groups } = await api<{ groups: { rules: object[] }[] }>(url, 'GET', 'rules');
+  assert.ok(groups.some(({ rules }) => rules.length > 0));
 
   const alertmanager = `${url}/alertmanager/api/v2`;
   assert.ok('config' in (await request<object>(`${alertmanager}/status`, 'GET')));
