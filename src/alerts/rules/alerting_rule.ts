@@ -252,6 +252,9 @@ export class AlertingRule {
     }
     if (context.claimNew !== undefined) await context.claimNew(await this.#countNew(found, context));
     await forEachPaced(found, context, ([key, alert]) => {
+      const known = this.#active.get(key);
+      // Without the missing data, this alert might have resolved and be only pending now, so its deadline stays.
+      if (known?.state === 'firing' && known.heldSinceMs !== undefined) return void found.delete(key);
       // The staleness marker that ended its ALERTS_FOR_STATE may be among the missing data.
       this.inheritedActiveAtMs?.delete(key);
       this.#merge(key, alert);

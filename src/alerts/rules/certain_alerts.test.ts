@@ -52,6 +52,15 @@ for (const [title, steps, expected] of [
 ] as const)
   test(title, async () => assert.equal(await states(steps), expected));
 
+test('a single certain step does not renew the wait of a resolution that missing data has delayed', async () => {
+  const rules = [ruleConfig({ alert: 'Down', forMs: 3 * stepMs, keepFiringForMs: 6 * stepMs })];
+  const flapping = (blip: string): Promise<string> =>
+    states(`++++-${'0000-'.repeat(3)}0${blip}00-${'0000-'.repeat(6)}`, { rules });
+  const plain = await flapping('0');
+  assert.match(plain, /^pppf+i+$/);
+  assert.equal(await flapping('c'), plain);
+});
+
 test('steps from before the rules changed do not count', async () => {
   assert.equal(await states('-sss+++', {}, { configuredAtMs: () => 103 * stepMs }), 'iiiippf');
 });
