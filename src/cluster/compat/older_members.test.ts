@@ -20,3 +20,12 @@ test("a node accepts 0.10.0's proof until its log has the final version, and sen
     assert.deepEqual([watch.arePossible(), watch.areExpected()], [false, false], what);
   }
 });
+
+test("a new node refuses 0.10.0's proof as soon as a peer says that the upgrade is final", () => {
+  const watch = new OlderMembersWatch(true);
+  const log = { version: oldestVersion, hadTableAtStart: false };
+  watch.load({ ...log, loggedState: () => log });
+  assert.equal(watch.areRuledOut(), false);
+  watch.ruleOut();
+  assert.deepEqual([watch.arePossible(), watch.areExpected(), watch.areRuledOut()], [false, false, true]);
+});

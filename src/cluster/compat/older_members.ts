@@ -25,9 +25,19 @@ export class OlderMembersWatch implements OlderMembers {
   }
 
   arePossible(): boolean {
-    if (this.#log === undefined || isFinal(this.#log)) return false;
+    return this.#log !== undefined && !this.areRuledOut();
+  }
+
+  areRuledOut(): boolean {
+    if (this.#log === undefined) return false;
+    if (isFinal(this.#log)) return true;
     this.#wasFinal ??= isFinal(this.#log.loggedState());
-    return !this.#wasFinal;
+    return this.#wasFinal;
+  }
+
+  /** A node with an empty data directory would otherwise accept the proof until it has caught up. */
+  ruleOut(): void {
+    this.#wasFinal = true;
   }
 
   areExpected(): boolean {

@@ -14,7 +14,8 @@ export const secretDiffers = 'the cluster secret differs';
 const pendingMax = 10_000;
 
 type Request = Pick<ChallengeRequest, 'nonce' | 'macs'>;
-type Response = Pick<ChallengeResponse, 'challenge' | 'address' | 'hasOlderMembers' | 'mac'>;
+type Own = Pick<ChallengeResponse, 'address' | 'hasOlderMembers' | 'isUpgradeFinal'>;
+type Response = Own & Pick<ChallengeResponse, 'challenge' | 'mac'>;
 
 /** The step is part of the text, so that no MAC can be sent back as that of another step. */
 const macOf = (secret: string, clusterName: string, step: string, ...fields: unknown[]): string =>
@@ -36,6 +37,7 @@ const responseMac = (
     response.challenge,
     response.address,
     response.hasOlderMembers,
+    response.isUpgradeFinal,
   );
 
 export function isSameMac(given: string, wanted: string): boolean {
@@ -78,7 +80,7 @@ export class Challenges {
   }
 
   /** Undefined if the caller has none of this node's secrets. */
-  issue({ nonce, macs }: Request, own: Pick<Response, 'address' | 'hasOlderMembers'>): Response | undefined {
+  issue({ nonce, macs }: Request, own: Own): Response | undefined {
     const { clusterName } = this.#identity;
     const secret = secretsOf(this.#identity).find((one) => {
       const wanted = macOf(one, clusterName, 'request', nonce);

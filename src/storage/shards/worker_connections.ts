@@ -72,7 +72,13 @@ function listenerView(
   return {
     clusterId: () => view.clusterId,
     advertisedHost: () => view.listenersOf(view.self)?.host,
-    olderMembers: { arePossible: hasOlder, areExpected: hasOlder, expect: () => undefined },
+    olderMembers: {
+      arePossible: hasOlder,
+      areExpected: hasOlder,
+      expect: () => undefined,
+      areRuledOut: () => false,
+      ruleOut: () => undefined,
+    },
   };
 }
 

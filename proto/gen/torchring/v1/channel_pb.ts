@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file torchring/v1/channel.proto.
  */
 export const file_torchring_v1_channel: GenFile = /*@__PURE__*/
-  fileDesc("Chp0b3JjaHJpbmcvdjEvY2hhbm5lbC5wcm90bxIMdG9yY2hyaW5nLnYxIhgKBlBhY2tldBIOCgZmcmFtZXMYASABKAwiLwoQQ2hhbGxlbmdlUmVxdWVzdBINCgVub25jZRgBIAEoCRIMCgRtYWNzGAIgAygJIl8KEUNoYWxsZW5nZVJlc3BvbnNlEhEKCWNoYWxsZW5nZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhkKEWhhc19vbGRlcl9tZW1iZXJzGAMgASgIEgsKA21hYxgEIAEoCTKWAQoOQ2hhbm5lbFNlcnZpY2USNgoET3BlbhIULnRvcmNocmluZy52MS5QYWNrZXQaFC50b3JjaHJpbmcudjEuUGFja2V0KAEwARJMCglDaGFsbGVuZ2USHi50b3JjaHJpbmcudjEuQ2hhbGxlbmdlUmVxdWVzdBofLnRvcmNocmluZy52MS5DaGFsbGVuZ2VSZXNwb25zZWIGcHJvdG8z");
+  fileDesc("Chp0b3JjaHJpbmcvdjEvY2hhbm5lbC5wcm90bxIMdG9yY2hyaW5nLnYxIhgKBlBhY2tldBIOCgZmcmFtZXMYASABKAwiLwoQQ2hhbGxlbmdlUmVxdWVzdBINCgVub25jZRgBIAEoCRIMCgRtYWNzGAIgAygJInkKEUNoYWxsZW5nZVJlc3BvbnNlEhEKCWNoYWxsZW5nZRgBIAEoCRIPCgdhZGRyZXNzGAIgASgJEhkKEWhhc19vbGRlcl9tZW1iZXJzGAMgASgIEgsKA21hYxgEIAEoCRIYChBpc191cGdyYWRlX2ZpbmFsGAUgASgIMpYBCg5DaGFubmVsU2VydmljZRI2CgRPcGVuEhQudG9yY2hyaW5nLnYxLlBhY2tldBoULnRvcmNocmluZy52MS5QYWNrZXQoATABEkwKCUNoYWxsZW5nZRIeLnRvcmNocmluZy52MS5DaGFsbGVuZ2VSZXF1ZXN0Gh8udG9yY2hyaW5nLnYxLkNoYWxsZW5nZVJlc3BvbnNlYgZwcm90bzM");
 
 /**
  * @generated from message torchring.v1.Packet
@@ -83,11 +83,18 @@ export type ChallengeResponse = Message<"torchring.v1.ChallengeResponse"> & {
   hasOlderMembers: boolean;
 
   /**
-   * Covers the caller's nonce and the fields above.
+   * Covers the caller's nonce and the other fields.
    *
    * @generated from field: string mac = 4;
    */
   mac: string;
+
+  /**
+   * The cluster has been upgraded from release 0.10.0 for good, or never ran it.
+   *
+   * @generated from field: bool is_upgrade_final = 5;
+   */
+  isUpgradeFinal: boolean;
 };
 
 /**

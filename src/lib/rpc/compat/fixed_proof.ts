@@ -12,6 +12,10 @@ export interface OlderMembers {
   areExpected(): boolean;
   /** A holder of the secret has given such a reason. */
   expect(): void;
+  /** Whether the cluster will never have such members again. */
+  areRuledOut(): boolean;
+  /** A holder of the secret has said so. */
+  ruleOut(): void;
 }
 
 const fixedProof = (secret: string, clusterName: string): string =>

@@ -35,6 +35,10 @@ class Older implements OlderMembers {
   expect = (): void => {
     this.isExpected = true;
   };
+  areRuledOut = (): boolean => this.isFinal;
+  ruleOut = (): void => {
+    this.isFinal = true;
+  };
 }
 
 async function startNode(context: TestContext, secrets: Partial<ClusterIdentity> = {}) {
@@ -131,11 +135,17 @@ test('a response counts only for its nonce and unchanged, and its challenge expi
   let nowMs = 0;
   const challenges = new Challenges(identity, { monotonicMs: () => nowMs });
   const request = challengeRequest(identity);
-  const own = { address: 'b:1', hasOlderMembers: false };
+  const own = { address: 'b:1', hasOlderMembers: false, isUpgradeFinal: false };
   const response = challenges.issue(request, own);
   assert.ok(response !== undefined);
   assert.equal(proofFor(identity, challengeRequest(identity), response), undefined);
-  for (const change of [{ address: 'm:1' }, { hasOlderMembers: true }, { challenge: 'x' }, { mac: '' }])
+  for (const change of [
+    { address: 'm:1' },
+    { hasOlderMembers: true },
+    { isUpgradeFinal: true },
+    { challenge: 'x' },
+    { mac: '' },
+  ])
     assert.equal(proofFor(identity, request, { ...response, ...change }), undefined);
   assert.equal(challenges.issue(challengeRequest({ ...identity, secret: 'guess' }), own), undefined);
   assert.match(challenges.redeem(`${response.challenge} ${response.mac}`) ?? '', /secret differs/);
@@ -184,4 +194,8 @@ test("0.10.0's proof is sent only with a reason, and is of no use once the upgra
   const sent = older.calls.length;
   await assert.rejects(member.gossip(older.address), /admits no such release/);
   assert.equal(older.calls.length, sent);
+
+  const empty = await startNode(context);
+  await empty.gossip(member.address);
+  assert.match(await repeat(empty.address, older.calls[0]), /older release than the cluster/);
 });

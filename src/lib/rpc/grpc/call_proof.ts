@@ -66,6 +66,7 @@ export class CallProof {
     if (proof === undefined)
       throw failure(status.UNAUTHENTICATED, 'the called node does not know the cluster secret');
     if (response.hasOlderMembers) olderMembers?.expect();
+    if (response.isUpgradeFinal) olderMembers?.ruleOut();
     if (response.address === '') throw failure(status.UNAVAILABLE, 'the node is starting');
     // Whoever has the called address may have fetched the response from a real node, and would use the proof there.
     if (response.address !== address) {

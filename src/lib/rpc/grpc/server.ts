@@ -148,6 +148,7 @@ export class RpcServer {
     const response = this.#challenges.issue(call.request, {
       address: advertised?.(this.#bound.port) ?? formatHostPort(this.#bound),
       hasOlderMembers: olderMembers?.areExpected() === true,
+      isUpgradeFinal: olderMembers?.areRuledOut() === true,
     });
     if (this.#passes(call, () => (response === undefined ? secretDiffers : undefined), respond))
       respond(null, create(ChallengeResponseSchema, response));
