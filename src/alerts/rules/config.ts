@@ -10,7 +10,7 @@ import {
   type Scope,
   type YamlNode,
 } from '../../lib/config/index.ts';
-import { isValidLabelName, isValidMetricName, tenantProblem } from '../../lib/model/index.ts';
+import { isValidLabelName, isValidMetricName, metricTypes, tenantProblem } from '../../lib/model/index.ts';
 import { ParseError } from '../../lib/promql/index.ts';
 import type { Confinement } from './confinement.ts';
 import { withObjects, withoutObjects } from './kubernetes_objects.ts';
@@ -112,25 +112,12 @@ function placed<T extends object>(fields: Parameters<typeof decode.object<T>>[0]
   return decode.section<T, Placed<T>>(fields, (value, report) => ({ value, report }));
 }
 
-const metricTypes = [
-  'counter',
-  'gauge',
-  'histogram',
-  'gaugehistogram',
-  'summary',
-  'info',
-  'stateset',
-  'unknown',
-];
-
 const ruleMetadata = decode.object<Omit<RuleMetadata, 'setsLabels'>>({
   help: field('help', string),
   type: field(
     'type',
     checked(string, (type) =>
-      type === '' || metricTypes.includes(type)
-        ? undefined
-        : `invalid metric type "${type}" in recording rule`,
+      type === '' || metricTypes.has(type) ? undefined : `invalid metric type "${type}" in recording rule`,
     ),
   ),
   unit: field('unit', string),

@@ -152,6 +152,7 @@ export {
   seriesWithin,
 } from './samples/columns.ts';
 export { Fold, type FoldRequest, Folds } from './samples/folds.ts';
+export { metricTypes } from './samples/metric_types.ts';
 export { nextBlockLength, type PartColumn, PartMemory } from './samples/part_memory.ts';
 export type { PartsPlan } from './samples/parts_plan.ts';
 export {

@@ -3,7 +3,7 @@
  * Prometheus reads it: single spaces, no blank lines, `# EOF` last, timestamps in seconds. A `_created` series is an
  * ordinary series unless start times are asked for; then it is the start time of the samples with its labels.
  */
-import { decodeUtf8 } from '../../../lib/model/index.ts';
+import { decodeUtf8, metricTypes } from '../../../lib/model/index.ts';
 import { ExpositionError } from '../errors.ts';
 import {
   braceOpen,
@@ -32,16 +32,6 @@ import {
 } from './sink.ts';
 
 const dialect: SeriesDialect = { blanks: false, lineFeeds: false };
-const metricTypes: ReadonlySet<string> = new Set([
-  'counter',
-  'gauge',
-  'histogram',
-  'gaugehistogram',
-  'summary',
-  'info',
-  'stateset',
-  'unknown',
-]);
 
 /** In place of a series' id: the line is no sample. */
 const startTimeId = -1;
