@@ -52,6 +52,17 @@ export class Minority {
     return this.verdict === 'elsewhere' || this.unreachable.length >= this.#quorum();
   }
 
+  /**
+   * The unreachable voters, unless another quorum is ruled out. A node whose table is old may have been cut off before it
+   * knows, so only evidence rules one out: the probes, or that every quorum needs this node.
+   */
+  get otherQuorum(): string[] | undefined {
+    const voters = this.#deps.voters();
+    const isNeeded = voters.length <= 2 && voters.includes(this.#deps.selfId);
+    const isRuledOut = this.verdict !== undefined && !this.isPossible;
+    return isNeeded || isRuledOut ? undefined : this.unreachable;
+  }
+
   /** The voters that do not respond, sorted. Empty while this node has a quorum. */
   get unreachable(): string[] {
     const states = this.#period?.states;

@@ -5,14 +5,6 @@ import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
 
-/** A node whose table is old may have been cut off before it knows, so only evidence rules another quorum out. */
-function otherQuorum({ nodeId, raft, minority }: ClusterContext['cluster']): string[] | undefined {
-  const voters = raft.group()?.voters ?? [];
-  const isNeeded = voters.length <= 2 && voters.includes(nodeId);
-  const isRuledOut = minority.verdict !== undefined && !minority.isPossible;
-  return isNeeded || isRuledOut ? undefined : minority.unreachable;
-}
-
 export function wireQueries(context: ClusterContext, table: PresentTable): QueryService {
   const { cluster, clock, workers, flags } = context;
   const usage = new CallerUsage(clock, context.registry);
@@ -23,7 +15,7 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
     async ready(withinMs) {
       // Without a shard table the query fails anyway.
       const isTableOld = cluster.shards.readyForService && !(await table.ready(withinMs));
-      return { isTableOld, otherQuorum: otherQuorum(cluster) };
+      return { isTableOld, otherQuorum: cluster.minority.otherQuorum };
     },
     workers,
     onRefusal: refusalReporter(context),

@@ -39,6 +39,11 @@ test('the survivor keeps paging, the status names the remedy, and "cluster recov
   await a.waitFor('a refusal', async () =>
     /did not respond and may have their data: b, c\..*--gone/.test(await cluster(a, 'recover', '--yes')),
   );
+  const query = (more: string) => fetch(`${a.url}/api/v1/query?query=sum(up)${more}`);
+  const refused = await query('');
+  assert.equal(refused.status, 503);
+  assert.match(await refused.text(), /b, c/);
+  assert.match(await (await query('&partial_response=true')).text(), /"success".*incomplete answer/);
   for (const node of lost) rmSync(join(nodes.directory, node.name), { recursive: true });
   const [b] = (await Promise.all(lost.map(({ spec }) => nodes.start(spec)))) as [TestNode];
   await a.waitFor('the diagnosis', async () =>
