@@ -1,14 +1,10 @@
-/**
- * Finds Node 26 or newer (the running one, or the copy installed as an optional dependency) and the flags to run it with.
- * Plain JavaScript that Node 20 can read.
- */
-import { createRequire } from 'node:module';
+/** Chooses the flags that Node.js runs with. An older Node.js must be able to load this file, in order to name the version that is needed. */
 import { availableParallelism, totalmem } from 'node:os';
 import { cgroupCores, cgroupMemoryBytes } from './cgroup_limits.mjs';
 
 /**
  * Node's file system. An import of it would run all of its getters, and load its streams: a seventh of the time that Node
- * takes to begin. A Node without this call is too old, and hands over.
+ * takes to begin. A Node without this call is too old.
  */
 export const files = process.getBuiltinModule?.('node:fs') ?? (await import('node:fs'));
 
@@ -111,20 +107,6 @@ function flagsFor(words) {
   return ['--max-semi-space-size=1', '--optimize-for-size', '--no-parallel-scavenge', ...compilers];
 }
 
-/** The path of a suitable Node binary, or undefined where there is none. */
-export function findNode() {
-  if (Number.parseInt(process.versions.node, 10) >= nodeMajorMin) return process.execPath;
-  const { platform, arch } = process;
-  const prefix = platform === 'darwin' && arch === 'arm64' ? 'node-bin' : 'node';
-  const binary =
-    platform === 'win32' ? `node-win-${arch}/bin/node.exe` : `${prefix}-${platform}-${arch}/bin/node`;
-  try {
-    return createRequire(import.meta.url).resolve(binary);
-  } catch {
-    return undefined;
-  }
-}
-
 /** Flags for Node that neither the command line nor NODE_OPTIONS has in any form. */
 export function missingFlags(words) {
   const given = [...process.execArgv, ...(process.env.NODE_OPTIONS ?? '').split(' ')];
@@ -149,7 +131,6 @@ export function endWithParent() {
   timer.unref();
 }
 
-/** Whether this process can become another program. Windows can't, nor can Node before 22.15. */
-export const canReplaceProcess = typeof process.execve === 'function' && process.platform !== 'win32';
+export const isNodeTooOld = Number.parseInt(process.versions.node, 10) < nodeMajorMin;
 
-export const missingNode = `torchring: needs Node ${nodeMajorMin} or newer, this is ${process.version}; install it, or reinstall Torchring with its optional dependencies`;
+export const oldNodeText = `torchring: needs Node.js ${nodeMajorMin} or newer, this is ${process.version}; install it, or use the archive or the .deb, which include it`;

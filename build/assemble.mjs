@@ -1,4 +1,5 @@
 /** Puts together a directory that runs without Node.js or npm. The archive, the .deb and the image are made from it. */
+import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, globSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { addLibatomic } from './libatomic.mjs';
@@ -14,13 +15,21 @@ export const manifest = JSON.parse(read('package.json'));
 const ownNode = `#!/bin/sh
 ':' //; here=$(dirname "$(readlink -f "$0")"); export LD_LIBRARY_PATH="\${LD_LIBRARY_PATH:+$LD_LIBRARY_PATH:}$here/../lib"; [ -f "$here/launcher.mjs" ] && exec "$here/node" "$0" "$@"; echo "torchring: this file needs the rest of its directory; link to it instead of copying it" >&2; exit 2`;
 
-/** The UI must have been built. `libraries` are added for other programs than the server. */
-export async function assemble(directory, libraries = []) {
-  const node = `node_modules/node-${platform}`;
+/** Returns the directory of the Node.js that build/node pins. */
+function fetchNode() {
+  const node = `build/node/node_modules/node-${platform}`;
+  const options = ['--ignore-scripts', '--no-audit', '--no-fund', '--include=optional', '--loglevel=error'];
+  execFileSync('npm', ['ci', `--prefix=${join(root, 'build/node')}`, ...options], { timeout: 300_000 });
   if (process.platform !== 'linux' || !existsSync(join(root, node)))
     throw new Error(
-      'the packages are built on Linux for amd64 or arm64, after "npm ci" with optional dependencies',
+      `failed to fetch node-${platform} from npm; the packages are built on Linux for amd64 or arm64`,
     );
+  return node;
+}
+
+/** The UI must have been built. `libraries` are added for other programs than the server. */
+export async function assemble(directory, libraries = []) {
+  const node = fetchNode();
   await shipServer();
   const copy = (from, to = from) => cpSync(join(root, from), join(directory, to), { recursive: true });
   const installed = [...installedPackages, `@napi-rs/snappy-${platform}-gnu`].map(

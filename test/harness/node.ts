@@ -55,7 +55,7 @@ export function nodeWords(spec: NodeSpec, directory: string, ports: readonly num
   return [...(preload === undefined ? [] : [`--import=${preload}`]), program, 'node', ...own, ...flags];
 }
 
-/** Another release runs on the Node.js that it shipped with, as it does for its users. */
+/** A release up to 0.10.0 runs on the Node.js that npm installed with it, as it does for its users. */
 function executableOf({ program = currentProgram }: NodeSpec): string {
   const shipped = join(program, '../../node_modules/.bin/node');
   return program !== currentProgram && existsSync(shipped) ? shipped : process.execPath;
