@@ -13,15 +13,24 @@ jobs:
         suite:
           - quick
           - core
-          - slow
-          - simulation
+          - modules
+          - simulations
+          - releases
+          - peers
+          - stress
+          - exclusive
+          - cluster
+          - storage
+          - web
+          - features
+          - protocols
           - nodes
           - days
           - real-day
           - sick
           - alerting-simulation
           - mutations
-          - cluster
+          - leader-kills
           - kill
           - replication
           - alerting
@@ -40,7 +49,7 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: .ci/install
-      - run: npm test -- --suite ${{ matrix.suite }} --fresh-seeds
+      - run: npm test -- ${{ matrix.suite }} --fresh-seeds
   integration:
     runs-on: ubuntu-latest
     timeout-minutes: 60
@@ -50,7 +59,7 @@ jobs:
         with:
           node-version: 26
       - run: npm ci
-      - run: npm test -- --suite integration
-      - run: npm test -- --suite packages
+      - run: npm test -- integration
+      - run: npm test -- packages
       - run: sudo apt-get update && sudo apt-get install -y debootstrap debian-archive-keyring systemd-container
-      - run: sudo env "PATH=$PATH" npm test -- --suite systemd
+      - run: sudo env "PATH=$PATH" npm test -- systemd

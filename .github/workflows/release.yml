@@ -21,7 +21,7 @@ jobs:
           node-version: 26
       - run: npm ci
       # Builds the archive and the .deb, and tries them in containers.
-      - run: npm test -- --suite packages
+      - run: npm test -- packages
       - uses: actions/upload-artifact@v7
         with:
           name: packages-${{ matrix.runner }}

@@ -1,23 +1,22 @@
 /**
- * Runs the given files and tiers, several at a time, and lists the slowest files.
- * Usage: npm test -- [--tier quick|core|slow|all[,...]] [--cores N] [--clusters N] [--seed N] [--deadline SECONDS]
- *   [--group NAME] [--no-skips] [FILE...]
+ * Runs the given files and suites of files, several at a time, and lists the slowest files.
+ * Usage: npm test -- [SUITE|FILE]... [--cores N] [--clusters N] [--seed N] [--deadline SECONDS] [--no-skips]
  */
+import { existsSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildProgram } from './build.ts';
-import { type FileResult, runBatch } from './run_batch.ts';
 import {
   batchesOf,
-  groupNames,
-  groupOf,
+  fileSuites,
   isExclusive,
   isSimulation,
-  isTier,
   startsProcesses,
   testFiles,
-} from './tiers.ts';
+} from './file_suites.ts';
+import { type FileResult, runBatch } from './run_batch.ts';
+import { suiteList } from './suites.ts';
 
 const slowestShown = 15;
 /** `--no-skips` tolerates skips that installing software cannot fix: third-party cases, a missing privilege, or no IPv6. */
@@ -29,8 +28,6 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 const { values, positionals } = parseArgs({
   allowPositionals: true,
   options: {
-    tier: { type: 'string' },
-    group: { type: 'string' },
     cores: { type: 'string', default: String(Math.min(8, availableParallelism())) },
     // Clusters that share cores stall each other, and a stall causes real failovers.
     clusters: { type: 'string', default: '1' },
@@ -39,11 +36,15 @@ const { values, positionals } = parseArgs({
     'no-skips': { type: 'boolean', default: false },
   },
 });
-const wanted = values.tier?.split(',') ?? (positionals.length > 0 ? [] : ['quick']);
-if (!wanted.every((tier) => tier === 'all' || isTier(tier)))
-  throw new Error('--tier must be quick, core, slow or all, or several of them with commas');
-if (values.group !== undefined && !groupNames.includes(values.group))
-  throw new Error(`--group must be one of ${groupNames.join(', ')}`);
+const wanted = positionals.length > 0 ? positionals : ['quick'];
+const isSuite = (word: string): boolean => Object.hasOwn(fileSuites, word);
+const unknown = wanted.find((word) => !isSuite(word) && !(word.includes('.') && existsSync(word)));
+if (unknown !== undefined) {
+  process.stderr.write(
+    `"${unknown}" is neither a file nor a suite of files. A suite that is a program runs alone.\n${suiteList()}`,
+  );
+  process.exit(2);
+}
 const fileDeadlineMs = Number(values.deadline) * 1000;
 if (!(fileDeadlineMs > 0)) throw new Error('--deadline must be a positive number of seconds');
 const cores = Math.floor(Number(values.cores));
@@ -110,10 +111,8 @@ function failuresOf({ file, failures, earlier }: FileResult): string[] {
   return failures.map(({ test, reason }) => `${file}: ${test}\n${reason.replace(/^/gm, '    ')}${after}`);
 }
 
-const chosen = [...new Set([...positionals, ...wanted.flatMap((tier) => testFiles(tier))])].filter(
-  (file) => values.group === undefined || groupOf(file) === values.group,
-);
-if (wanted.length > 0 || chosen.some(startsProcesses)) buildProgram();
+const chosen = [...new Set(wanted.flatMap((word) => (isSuite(word) ? testFiles(word) : [word])))];
+if (wanted.some(isSuite) || chosen.some(startsProcesses)) buildProgram();
 const results = await runAll(chosen);
 const skips = results.flatMap(({ file, skips }) => skips.map((skip) => ({ ...skip, file })));
 const forbidden = skips.filter((skip) => values['no-skips'] && !isUnavoidable(skip));
@@ -135,7 +134,7 @@ for (const [reason, same] of Map.groupBy(skips, (skip) => skip.reason)) {
   const files = new Set(same.map(({ file }) => file));
   print(`Skipped ${same.length} in ${[...files].join(', ')}\n    ${reason}`);
 }
-if (skips.length > 0) print('CONTRIBUTING.md says how to enable skipped tests.\n');
+if (skips.length > 0) print('docs/design/testing.md says how to enable skipped tests.\n');
 for (const failure of failures) print(`✖ ${failure}`);
 const totals = { tests: passed + failures.length + skipped, pass: passed, fail: failures.length, skipped };
 for (const [name, count] of Object.entries(totals)) print(`ℹ ${name} ${count}`);

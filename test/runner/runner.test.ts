@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { waitMs } from '../../src/lib/base/testing/until.ts';
+import { allTests, batchesOf, fileSuites, suiteOf, testFiles } from './file_suites.ts';
 import { longSuites } from './suites.ts';
-import { batchesOf, groupNames, testFiles, tierOf } from './tiers.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'torchring-runner-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -36,13 +36,15 @@ function runIn(
 
 const run = (bodies: readonly string[], ...flags: string[]) => runIn('src/part', bodies, ...flags);
 
-test('every file is in exactly one tier, and a new one under test/ is slow', () => {
+test('every file is in exactly one suite, and a new one under test/ is not run before a change lands', () => {
   assert.deepEqual(
-    [...testFiles('quick'), ...testFiles('core'), ...testFiles('slow')].sort(),
-    testFiles('all').sort(),
+    Object.keys(fileSuites)
+      .flatMap((suite) => testFiles(suite))
+      .sort(),
+    globSync(allTests).sort(),
   );
   assert.ok(testFiles('quick').includes('test/e2e/node/processes.test.ts'));
-  assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(tierOf), ['slow', 'quick']);
+  assert.deepEqual(['test/new/a.test.ts', 'src/new/a.test.ts'].map(suiteOf), ['features', 'quick']);
 });
 
 test('the shard store and the simulations of failover, partition and deletion run before a change lands', () => {
@@ -50,11 +52,11 @@ test('the shard store and the simulations of failover, partition and deletion ru
     'src/storage/tsdb/shard/**/*.test.ts',
     'test/simulation/nodes/scenarios/*/{authority,deletion,failover,partition,second_opinion}.test.ts',
   ]);
-  assert.deepEqual(new Set(risky.map(tierOf)), new Set(['core']));
+  assert.deepEqual(new Set(risky.map(suiteOf)), new Set(['core']));
 });
 
 test('a pattern that matches no file is an error, also within braces', () => {
-  const files = testFiles('all').filter((file) => !file.startsWith('test/tidy/'));
+  const files = globSync(allTests).filter((file) => !file.startsWith('test/tidy/'));
   assert.throws(() => testFiles('quick', files), /no test file matches test\/tidy\/\*/);
 });
 
@@ -89,14 +91,14 @@ test('simulations start after the real clusters have ended, and an exclusive fil
   assert.deepEqual(stdout.match(/(?<= s\] ).*/g), [cluster, 'test/simulation/0.mjs', exclusive]);
 });
 
-test('each group of files is a job of .ci/full, and each job runs in the hosted workflow', () => {
+test('each slow suite of files is a job of .ci/full, and each job runs in the hosted workflow', () => {
   const jobs: string[] =
     spawnSync(join(import.meta.dirname, '../../.ci/full'), ['--list'], { encoding: 'utf8' }).stdout.match(
       /^\S+/gm,
     ) ?? [];
   assert.deepEqual(
-    groupNames.filter((name) => !jobs.includes(name)),
-    [],
+    Object.keys(fileSuites).filter((name) => !jobs.includes(name)),
+    ['quick', 'core'],
   );
   const workflow = readFileSync('.github/workflows/checks.yml', 'utf8');
   assert.deepEqual(workflow.match(/(?<=- full ).*/g), jobs);
@@ -207,14 +209,15 @@ test('suites are listed, exist, get their options and a fresh seed, and run ever
   const { stdout: list } = run([], '--list');
   for (const [name, { program }] of Object.entries(longSuites)) {
     assert.match(list, new RegExp(`^${name} +\\w`, 'm'));
+    assert.equal(name in fileSuites, false, name);
     assert.notDeepEqual(globSync(program.slice(-1)), [], name);
     // The first four run on each change. The last needs a newer Prometheus than .ci/install has.
     if (!['upgrade', 'rollback', 'chart', 'stack', 'ingestion'].includes(name))
       assert.match(nightly, new RegExp(` ${name}\\n`));
   }
-  const { status, stdout } = run([], '--suite', 'fuzz-promql', '--texts', '10', '--fresh-seeds');
+  const { status, stdout } = run([], 'fuzz-promql', '--texts', '10', '--fresh-seeds');
   assert.equal(status, 0);
-  assert.match(stdout, /^To repeat this run: npm test -- --suite fuzz-promql --seed=\d+ --texts 10\n/);
-  assert.equal(run([], '--suite', 'fuzz-promql', '--no-such-option').status, 1);
-  assert.equal(run([], '--suite', 'absent').status, 2);
+  assert.match(stdout, /^To repeat this run: npm test -- fuzz-promql --texts 10 --seed=\d+\n/);
+  assert.equal(run([], 'fuzz-promql', '--no-such-option').status, 1);
+  assert.equal(run([], 'absent').status, 2);
 });

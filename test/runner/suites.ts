@@ -1,5 +1,5 @@
-/** The named suites. Those that are not a tier of test files are a program with its own options. */
-import { tiers } from './tiers.ts';
+/** The suites that are a program with its own options, and the list of all suites. */
+import { fileSuites } from './file_suites.ts';
 
 export interface LongSuite {
   readonly description: string;
@@ -19,7 +19,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
       'The return to the last release after a held upgrade, and the refusal of the release before; needs the git history',
     program: ['test/compatibility/upgrade/going_back.ts'],
   },
-  simulation: {
+  protocols: {
     description:
       'Gossip, Raft, placement and storage in the simulator (--seeds, --seed, --minutes, --storage)',
     program: ['test/simulation/run.ts'],
@@ -57,7 +57,7 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     description: 'That the simulators and tests detect broken rules (--only, --part)',
     program: ['test/simulation/mutations/run.ts'],
   },
-  cluster: {
+  'leader-kills': {
     description: 'Repeated leader kills (--rounds, --nodes)',
     program: ['test/e2e/cluster/run.ts'],
   },
@@ -135,10 +135,6 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
 };
 
 export function suiteList(): string {
-  const rows = [
-    ...Object.entries(tiers),
-    ...Object.entries(longSuites).map(([name, { description }]) => [name, description] as const),
-    ['all', 'Each of the above in turn, which takes hours'] as const,
-  ];
-  return rows.map(([name, description]) => `${name.padEnd(21)}${description}\n`).join('');
+  const rows = Object.entries({ ...fileSuites, ...longSuites });
+  return rows.map(([name, { description }]) => `${name.padEnd(21)}${description}\n`).join('');
 }

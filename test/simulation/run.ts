@@ -1,5 +1,5 @@
 /**
- * npm run test:simulation -- [--seeds N] [--first K] [--seed S] [--minutes M] [--actors N] [--storage N]
+ * npm test -- protocols [--seeds N] [--first K] [--seed S] [--minutes M] [--actors N] [--storage N]
  * [--storage-seed S] [--storage-path P] [--until-failure]: runs clusters from seeds K, K+1, ..., N clusters with rule groups,
  * then N histories of a shard, and ends with `N passed, M failed`. --seed runs one cluster alone and prints its trace with
  * every message; --storage-path one history alone.
@@ -61,7 +61,7 @@ function simulateCluster(seed: number): boolean {
   }
   const minutes = values.minutes === undefined ? '' : ` --minutes ${values.minutes}`;
   print(`  seed ${seed}: ${result.violation}`);
-  print(`  again: npm run test:simulation -- --seed ${seed}${minutes}`);
+  print(`  again: npm test -- protocols --seed ${seed}${minutes}`);
   return false;
 }
 
@@ -72,7 +72,7 @@ async function simulateActors(count: number): Promise<Tally> {
     if (violation === undefined) continue;
     failed++;
     print(`  seed ${seed}: ${violation}`);
-    print(`  again: npm run test:simulation -- --seeds 0 --storage 0 --actors 1 --first ${seed}`);
+    print(`  again: npm test -- protocols --seeds 0 --storage 0 --actors 1 --first ${seed}`);
   }
   return { passed: count - failed, failed };
 }

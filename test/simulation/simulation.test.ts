@@ -15,7 +15,7 @@ test(`${seeds} seeded clusters keep every promise through faults and converge on
     assert.equal(
       result.violation,
       undefined,
-      `${JSON.stringify(options)}\n${result.trace.slice(-40).join('\n')}\nagain: npm run test:simulation -- --seed ${seed}`,
+      `${JSON.stringify(options)}\n${result.trace.slice(-40).join('\n')}\nagain: npm test -- protocols --seed ${seed}`,
     );
   }
   assert.ok(

@@ -42,7 +42,7 @@ export async function simulateStorage({ runs, firstSeed, path, print }: StorageS
     print(JSON.stringify(result.counterexample?.[0]));
     print(`  storage seed ${seed}: ${errorText(result.errorInstance)}`);
     print(
-      `  again: npm run test:simulation -- --storage-seed ${seed} --storage-path ${result.counterexamplePath}`,
+      `  again: npm test -- protocols --storage-seed ${seed} --storage-path ${result.counterexamplePath}`,
     );
     if (path !== undefined) break;
   }

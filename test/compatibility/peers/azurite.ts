@@ -1,4 +1,4 @@
-/** Microsoft's emulator of Azure Storage. `npx node test/compatibility/peers/azurite.ts` installs it into .cache, because it has 370 dependencies. */
+/** Microsoft's emulator of Azure Storage. `node test/compatibility/peers/azurite.ts` installs it into .cache, because it has 370 dependencies. */
 import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const home = join(import.meta.dirname, '../../../.cache/azurite');
 const program = join(home, 'node_modules/azurite/dist/src/blob/main.js');
 
 export const skipWithoutAzurite: string | false =
-  !existsSync(program) && 'run "npx node test/compatibility/peers/azurite.ts" first';
+  !existsSync(program) && 'run "node test/compatibility/peers/azurite.ts" first';
 export const azuriteAccount: Readonly<Record<'name' | 'key', string>> = {
   name: 'torchring',
   key: Buffer.from('a key for tests').toString('base64'),

@@ -1,5 +1,5 @@
 /**
- * `npm test -- --suite real-day [--minutes N] [--seed S] [--kill] [--join]`: a day of the simulator with real processes. Three
+ * `npm test -- real-day [--minutes N] [--seed S] [--kill] [--join]`: a day of the simulator with real processes. Three
  * nodes run beside the real Prometheus and Alertmanager, each side with its own copy of the fleet. Both sides must
  * equal the reference, which checks the reference too, and `torchring compare` must find no difference.
  */

@@ -1,4 +1,4 @@
-/** `npm test -- --suite rollback`: an upgrade under `--cluster.hold-version` is undone and repeated. */
+/** `npm test -- rollback`: an upgrade under `--cluster.hold-version` is undone and repeated. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -1,4 +1,4 @@
-/** `npm run test:upgrade`: runs this checkout together with the last release, built from the git history. */
+/** `npm test -- upgrade`: runs this checkout together with the last release, built from the git history. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Labels, WriteBatchBuilder } from '../../../src/lib/model/index.ts';

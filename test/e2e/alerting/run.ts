@@ -1,4 +1,4 @@
-/** `npm run test:alerting -- [--rounds N] [--seed N]`: five real nodes through rounds of faults. Partitions need Linux. */
+/** `npm test -- alerting [--rounds N] [--seed N]`: five real nodes through rounds of faults. Partitions need Linux. */
 import { parseArgs } from 'node:util';
 import { enterOwnNetwork, SeparateNetworks } from '../../stress/replication/network.ts';
 import { type Fault, faults, runRounds } from './rounds.ts';

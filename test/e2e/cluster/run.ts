@@ -1,4 +1,4 @@
-/** `npm run test:cluster -- [--rounds N] [--nodes N]`: kills a cluster's leader again and again and says how long that hurt. */
+/** `npm test -- leader-kills [--rounds N] [--nodes N]`: kills a cluster's leader again and again and says how long that hurt. */
 import { parseArgs } from 'node:util';
 import { TestNodes } from '../../harness/nodes.ts';
 import { type KillRound, killLeaders } from './leader_kills.ts';

@@ -1,4 +1,4 @@
-/** The chart's alerts about faults that the one node of `npm run test:chart` cannot show. */
+/** The chart's alerts about faults that the one node of `npm test -- chart` cannot show. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';

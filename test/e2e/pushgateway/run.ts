@@ -1,4 +1,4 @@
-/** `npm run test:pushgateway`: the long form of kills.test.ts. */
+/** `npm test -- pushgateway`: the long form of kills.test.ts. */
 import { test } from 'node:test';
 import { pushDuringKills } from './kills.ts';
 

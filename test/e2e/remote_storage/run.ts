@@ -1,4 +1,4 @@
-/** `npm run test:remote`: the long form of faults.test.ts. Options: --kills. */
+/** `npm test -- remote`: the long form of faults.test.ts. Options: --kills. */
 import { test } from 'node:test';
 import { parseArgs } from 'node:util';
 import { writeThroughFaults } from './faults.ts';

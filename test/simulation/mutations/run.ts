@@ -1,5 +1,5 @@
 /**
- * npm run test:mutations -- [--seeds N] [--only PATTERN] [--part K/N]: breaks a copy of the product in one place after the other, and
+ * npm test -- mutations [--seeds N] [--only PATTERN] [--part K/N]: breaks a copy of the product in one place after the other, and
  * requires its test, or one of N seeds of a simulator, to fail. That test or seed must pass without the mutation.
  */
 import { spawnSync } from 'node:child_process';

@@ -1,5 +1,5 @@
 /**
- * `npm run test:nodes -- [--seeds N] [--first K] [--rounds N] [--until-failure]`: histories of whole nodes with data on virtual
+ * `npm test -- nodes [--seeds N] [--first K] [--rounds N] [--until-failure]`: histories of whole nodes with data on virtual
  * time, from seeds K, K+1, ...; ends with `N passed, M failed`. `--seed S` runs one alone and prints all that happened.
  * `--with` and `--without` add features to those of each seed, or remove them. `--traces DIR` saves the
  * trace of each failure. `--shrink` reduces each failing schedule, and `--schedule JSON` runs one. `--branches FILE` lists
@@ -94,13 +94,13 @@ for (let seed = first; seed < first + count; seed++) {
     if (values.traces !== undefined) writeFileSync(join(values.traces, `${seed}.log`), trace.join('\n'));
     print(`${JSON.stringify(options)}\n  seed ${seed}: ${violation}`);
     if (schedule === undefined)
-      print(`  again: npm run test:nodes -- --seed ${seed} --rounds ${rounds}${featureFlags}`);
+      print(`  again: npm test -- nodes --seed ${seed} --rounds ${rounds}${featureFlags}`);
     if (values.shrink) {
       const smallest = await shrink(
         options,
         async (one) => kindOf((await runHistory(one)).violation) === kindOf(violation),
       );
-      print(`  shrunk: npm run test:nodes -- --schedule '${JSON.stringify(smallest)}'`);
+      print(`  shrunk: npm test -- nodes --schedule '${JSON.stringify(smallest)}'`);
     }
     if (values['until-failure']) break;
   }

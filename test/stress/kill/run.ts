@@ -1,5 +1,5 @@
 /**
- * `npm run test:kill -- [--rounds N] [--engine level|rocksdb|all] [--seed N]`: the kill test in its long form, N rounds for
+ * `npm test -- kill [--rounds N] [--engine level|rocksdb|all] [--seed N]`: the kill test in its long form, N rounds for
  * each engine.
  */
 import { parseArgs } from 'node:util';

@@ -1,4 +1,4 @@
-/** The torture test in its short form; `npm run test:replication` is the long one. */
+/** The torture test in its short form; `npm test -- replication` is the long one. */
 import { test } from 'node:test';
 import { torture } from './torture.ts';
 

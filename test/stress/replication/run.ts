@@ -1,5 +1,5 @@
 /**
- * `npm run test:replication -- [--rounds N] [--nodes N] [--witness] [--seed N] [--injury NAME]`: the torture test in its long
+ * `npm test -- replication [--rounds N] [--nodes N] [--witness] [--seed N] [--injury NAME]`: the torture test in its long
  * form. The witness is one node more.
  */
 import { parseArgs } from 'node:util';

@@ -1,4 +1,4 @@
-/** `npm run test:scale -- [--nodes N] [--newcomers N] [--samples N] [--kills]`: a cluster grows and shrinks under load. */
+/** `npm test -- scale [--nodes N] [--newcomers N] [--samples N] [--kills]`: a cluster grows and shrinks under load. */
 import { parseArgs } from 'node:util';
 import { scaleOut } from './scale_out.ts';
 

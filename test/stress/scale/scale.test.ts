@@ -1,4 +1,4 @@
-/** `npm run test:scale` is the long form. */
+/** `npm test -- scale` is the long form. */
 import { test } from 'node:test';
 import { scaleOut } from './scale_out.ts';
 

@@ -1,4 +1,4 @@
-/** `npm run test:week -- [--days N] [--series N]`: a week of scrapes through one node, in its long form. */
+/** `npm test -- week [--days N] [--series N]`: a week of scrapes through one node, in its long form. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

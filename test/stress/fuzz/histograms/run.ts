@@ -1,4 +1,4 @@
-/** `npm test -- --suite fuzz-histograms [--series N] [--seed N]`: the decoders of stored histograms under damaged bytes. */
+/** `npm test -- fuzz-histograms [--series N] [--seed N]`: the decoders of stored histograms under damaged bytes. */
 import { parseArgs } from 'node:util';
 import { fuzzHistograms } from '../../../../src/storage/tsdb/testing/histogram_fuzz.ts';
 

@@ -1,7 +1,7 @@
 /**
  * A small attack on a node: whatever comes, it answers with a status that blames the client or the moment, errors of the
  * API are its JSON, and the node lives on. TORCHRING_FUZZ_SEED and TORCHRING_FUZZ_REQUESTS for more, or
- * `npm run fuzz:http`.
+ * `npm test -- fuzz-http`.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** `npm run fuzz:http -- [--minutes N] [--seed N]`: attacks on a node for a long time. Fails at the first of too many. */
+/** `npm test -- fuzz-http [--minutes N] [--seed N]`: attacks on a node for a long time. Fails at the first of too many. */
 import { parseArgs } from 'node:util';
 import { attack } from './attack.ts';
 

@@ -1,4 +1,4 @@
-/** A small part of what `npm run fuzz:promql` does, and that the machinery sees what it should. */
+/** A small part of what `npm test -- fuzz-promql` does, and that the machinery sees what it should. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fuzz } from './fuzz.ts';

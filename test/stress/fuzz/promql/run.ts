@@ -1,5 +1,5 @@
 /**
- * `npm run fuzz:promql -- [--texts N] [--seed N] [--show N]`: the parser under random and mutated texts, in its long form.
+ * `npm test -- fuzz-promql [--texts N] [--seed N] [--show N]`: the parser under random and mutated texts, in its long form.
  * `--show` prints one text and what becomes of it.
  */
 import { parseArgs } from 'node:util';

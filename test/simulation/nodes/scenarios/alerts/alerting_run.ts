@@ -1,4 +1,4 @@
-/** `npm run test:alerting-simulation -- [--seeds N] [--first K] [--trace]`: alerting histories on virtual time. */
+/** `npm test -- alerting-simulation [--seeds N] [--first K] [--trace]`: alerting histories on virtual time. */
 import { parseArgs } from 'node:util';
 import { seededRandom } from '../../../../../src/lib/base/index.ts';
 import { pick } from '../../../../../src/lib/base/testing/pick.ts';

@@ -1,4 +1,4 @@
-/** Small days. `npm test -- --suite days` runs those that seeds draw. */
+/** Small days. `npm test -- days` runs those that seeds draw. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type DayOptions, drawDay } from './draw_day.ts';

@@ -1,5 +1,5 @@
 /**
- * `npm test -- --suite days [--seeds N] [--first K] [--size small|large]`: days of seeds K, K+1, ... beside the reference;
+ * `npm test -- days [--seeds N] [--first K] [--size small|large]`: days of seeds K, K+1, ... beside the reference;
  * ends with `N passed, M failed`. `--seed S` runs one, and prints its plan and all that happened. `--with` and `--without`
  * add features and disturbances to those of each seed, or remove them. `--copies` sets the replication factor.
  */
@@ -75,7 +75,7 @@ for (let seed = first; seed < first + count; seed++) {
   failed++;
   print([JSON.stringify(options), ...differences.slice(0, differencesShown)].join('\n  '));
   if (differences.length > differencesShown) print(`  and ${differences.length - differencesShown} more`);
-  print(`  again: npm test -- --suite days --seed ${seed}${flags}`);
+  print(`  again: npm test -- days --seed ${seed}${flags}`);
 }
 print(`Compared ${totals.scrapes} scrapes, ${totals.states} alert states and ${totals.pages} pages`);
 print(`${count - failed} passed, ${failed} failed`);

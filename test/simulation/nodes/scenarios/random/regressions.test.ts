@@ -1,4 +1,4 @@
-/** Faults that random histories have found, each staged directly. `npm run test:mutations` runs them with their fix removed. */
+/** Faults that random histories have found, each staged directly. `npm test -- mutations` runs them with their fix removed. */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';

@@ -1,4 +1,4 @@
-/** `npm test -- --suite sick [--seeds N] [--first K] [--traces DIR]`. `--seed S` runs one history and prints all that happened. */
+/** `npm test -- sick [--seeds N] [--first K] [--traces DIR]`. `--seed S` runs one history and prints all that happened. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

@@ -1,18 +1,8 @@
-/** Which tier a test file is in, whether it starts real processes, and which files share its process. */
+/** Which suite a test file is in, whether it starts real processes, and which files share its process. */
 import { globSync } from 'node:fs';
 import { dirname, matchesGlob } from 'node:path';
 
-export const tiers = {
-  quick: 'Unit tests and a real three-node cluster; the default',
-  core: 'The shard store, the simulators, released data, and real processes for each part of the product',
-  slow: 'Every other test file: browsers, real processes and the real programs',
-} as const;
-
-export type Tier = keyof typeof tiers;
-
-export const isTier = (name: string): name is Tier => Object.hasOwn(tiers, name);
-
-const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
+export const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
 
 /** The riskiest code: all of its tests run before a change lands, whatever their names. */
 const shard = 'src/storage/tsdb/shard/**';
@@ -26,14 +16,17 @@ const quick = [
   'test/simulation/nodes/scenarios/*/{power,rules}.test.ts',
 ];
 
-/** Exceptions from the other tiers: comparisons with the real programs, real timeouts, and runs that take minutes. */
+/** These are in neither `quick` nor `core`: comparisons with the real programs, real timeouts, and runs that take minutes. */
 const slow = [
   'src/**/{fuzz,peer,peers,*_model}.test.ts',
   'src/cluster/{cluster_node,ring/table}.test.ts',
   'src/lib/config/config.test.ts',
   'src/collect/discovery/group_list.test.ts',
   'src/lib/model/regex/anchored_regex.test.ts',
-  'src/storage/ingest/series_cache.test.ts',
+  'src/storage/ingest/{series_cache,senders/sender_choice,pushed/otlp_cache}.test.ts',
+  'src/storage/tsdb/memory/series_table.test.ts',
+  'src/alerts/{rules/large_rules,alertmanager/notifiers/linked_messages}.test.ts',
+  'src/query/distributed/broadcast_sides.test.ts',
   'src/services/limits/allowances.test.ts',
   'src/node/storage/{storage_engine,store_mover}.test.ts',
   'src/query/promql/distribute/*',
@@ -41,10 +34,11 @@ const slow = [
   'src/remote/write/{position,requests}.test.ts',
   'src/storage/replication/reconciliation/reconciliation.test.ts',
   'src/lib/runtime/threads/threads.test.ts',
-  'src/query/serving/downsampling.test.ts',
+  'src/query/serving/{bounded_reads,downsampling,long_windows}.test.ts',
   'src/storage/tsdb/{engines,full_disk}.test.ts',
   'src/storage/tsdb/split/*',
-  'test/simulation/nodes/scenarios/*/{exposed_timestamps,pairs,paused_leader,pushgateway}.test.ts',
+  'test/simulation/simulation.test.ts',
+  'test/simulation/nodes/scenarios/*/{exposed_timestamps,history,pairs,paused_leader,planned_work,pushgateway,scaling}.test.ts',
   'test/simulation/nodes/scenarios/*/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,builtin_alerts,clocks,connections,deletion_faults,demotion,disk_faults,each_setting,label_cache,large_cluster,large_rule,last_of_two,long_partition,lost_disks,moved_rules,outage,refused_samples,retention,series_limits,split,split_history,staleness}.test.ts',
 ];
 
@@ -95,21 +89,51 @@ const solitary = [
  */
 const exclusive = ['test/e2e/limits/{full_cluster,owed_memory}.test.ts', 'test/e2e/node/drill_load.test.ts'];
 
-/** Each group's part of the slow tier is a job of .ci/full. A file is in the first group that matches it. */
-const groups: Readonly<Record<string, readonly string[]>> = {
-  exclusive,
-  simulations: ['test/simulation/**'],
-  modules: [...computing, 'test/modules/**'],
-  releases: ['test/compatibility/upgrade/**'],
-  peers: ['test/compatibility/**'],
-  stress: ['test/stress/**', 'test/e2e/limits/**'],
-  cluster: ['test/e2e/{cluster,node}/**'],
-  storage: ['test/e2e/{bucket,import,remote_storage,repair,transfer}/**'],
-  web: ['test/e2e/{access,explore,http,query,ui}/**'],
-};
-const remainingGroup = 'features';
+interface FileSuite {
+  readonly description: string;
+  readonly patterns: readonly string[];
+}
 
-export const groupNames: readonly string[] = [...Object.keys(groups), remainingGroup];
+/**
+ * .ci/run runs `quick` and `core`, and each other suite is a job of .ci/full. A file is in the first suite that matches it,
+ * apart from the exceptions in `suiteOf`.
+ */
+export const fileSuites: Readonly<Record<string, FileSuite>> = {
+  quick: { description: 'Unit tests and a real three-node cluster; the default', patterns: quick },
+  core: {
+    description:
+      'The shard store, the simulators, released data, and real processes for each part of the product',
+    patterns: core,
+  },
+  exclusive: { description: 'The tests that need all cores', patterns: exclusive },
+  simulations: { description: 'The slow simulations', patterns: ['test/simulation/**'] },
+  modules: {
+    description: 'The slow tests of src/ and test/modules',
+    patterns: [...computing, 'test/modules/**'],
+  },
+  releases: { description: 'The data of earlier releases', patterns: ['test/compatibility/upgrade/**'] },
+  peers: {
+    description: 'Comparisons with Prometheus and other real programs',
+    patterns: ['test/compatibility/**'],
+  },
+  stress: {
+    description: 'Real nodes: kills, load and limits',
+    patterns: ['test/stress/**', 'test/e2e/limits/**'],
+  },
+  cluster: {
+    description: 'Real nodes: membership, networks, starts and reloads',
+    patterns: ['test/e2e/{cluster,node}/**'],
+  },
+  storage: {
+    description: 'Real nodes: buckets, imports, remote storage, repairs and backups',
+    patterns: ['test/e2e/{bucket,import,remote_storage,repair,transfer}/**'],
+  },
+  web: {
+    description: 'Real nodes: access, HTTP APIs, queries and the UI',
+    patterns: ['test/e2e/{access,explore,http,query,ui}/**'],
+  },
+  features: { description: 'Real nodes: alerting, discovery and every other test file', patterns: ['**'] },
+};
 
 /** One process for all simulations of a folder would end long after the others, and leave the other cores idle. */
 const simulationsPerBatchMax = 8;
@@ -117,17 +141,15 @@ const simulationsPerBatchMax = 8;
 const matches = (file: string, patterns: readonly string[]): boolean =>
   patterns.some((pattern) => matchesGlob(file, pattern));
 
-export function tierOf(file: string): Tier {
+export function suiteOf(file: string): string | undefined {
   if (matchesGlob(file, shard)) return 'core';
-  if (matches(file, slow)) return 'slow';
-  if (matches(file, quick)) return 'quick';
-  return matches(file, core) ? 'core' : 'slow';
+  const barred = matches(file, slow) ? ['quick', 'core'] : [];
+  return Object.entries(fileSuites).find(
+    ([name, { patterns }]) => !barred.includes(name) && matches(file, patterns),
+  )?.[0];
 }
 
 export const startsProcesses = (file: string): boolean => !matches(file, computing);
-
-export const groupOf = (file: string): string =>
-  Object.entries(groups).find(([, patterns]) => matches(file, patterns))?.[0] ?? remainingGroup;
 
 export const isSimulation = (file: string): boolean => file.startsWith('test/simulation/');
 
@@ -160,11 +182,17 @@ function alternatives(pattern: string): string[] {
   return list.split(',').flatMap((one) => alternatives(pattern.replace(braces, one)));
 }
 
-/** Throws if a pattern matches no file, because a renamed test would otherwise change its tier unnoticed. */
-export function testFiles(tier: Tier | 'all', files: readonly string[] = globSync(allTests)): string[] {
-  const unused = [shard, ...quick, ...slow, ...core, ...solitary, ...Object.values(groups).flat()]
+/** Throws if a pattern matches no file, because a renamed test would otherwise change its suite unnoticed. */
+export function testFiles(suite: string, files: readonly string[] = globSync(allTests)): string[] {
+  const unused = [
+    shard,
+    ...slow,
+    ...solitary,
+    ...Object.values(fileSuites).flatMap(({ patterns }) => patterns),
+  ]
     .flatMap(alternatives)
     .filter((pattern) => !files.some((file) => matchesGlob(file, pattern)));
-  if (unused.length > 0) throw new Error(`test/runner/tiers.ts: no test file matches ${unused.join(', ')}`);
-  return files.filter((file) => tier === 'all' || tierOf(file) === tier).sort();
+  if (unused.length > 0)
+    throw new Error(`test/runner/file_suites.ts: no test file matches ${unused.join(', ')}`);
+  return files.filter((file) => suiteOf(file) === suite).sort();
 }
