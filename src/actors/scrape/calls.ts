@@ -53,10 +53,7 @@ export const drainScrapesCall: LocalCall<void, boolean> = localCall('drainScrape
 type Parts = { calls: CallHandlers; scrapes: ScrapeManager; hosted: HostedShards };
 
 export function handleScrapeCalls({ calls, scrapes, hosted }: Parts): void {
-  calls.handle(targetsCall, (request) => {
-    const targets = scrapes.activeTargets();
-    return request?.isBrief ? targets.map(({ discoveredLabels: _, ...target }) => target) : targets;
-  });
+  calls.handle(targetsCall, (request) => scrapes.activeTargets(request?.isBrief));
   calls.handle(metadataCall, (request, { scope }) =>
     distinctMetadata(allMetadata(scrapes, hosted, scope), request).flatMap(([, entries]) => entries),
   );

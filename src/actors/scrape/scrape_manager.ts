@@ -551,8 +551,8 @@ export class ScrapeManager {
       );
   }
 
-  activeTargets(): ActiveTarget[] {
-    return [...this.#jobs.values()].flatMap((job) => listTargets(job, this.#view.self));
+  activeTargets(isBrief = false): ActiveTarget[] {
+    return [...this.#jobs.values()].flatMap((job) => listTargets(job, this.#view.self, isBrief));
   }
 
   skipped(): SkippedTargets[] {

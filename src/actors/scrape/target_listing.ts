@@ -1,5 +1,6 @@
 /** A worker's targets in the shape of /api/v1/targets. */
 import type { Target } from '../../collect/scrape/index.ts';
+import { jobsOf, type TargetWriter } from '../../collect/staleness/index.ts';
 import { formatDuration, fromFlat } from '../../lib/model/index.ts';
 import type { AssignedTargets } from './assigned_targets.ts';
 import type { TargetStatus } from './target_actor.ts';
@@ -13,6 +14,8 @@ export interface ActiveTarget {
   readonly lastError: string;
   readonly scrapePool: string;
   readonly labels: Readonly<Record<string, string>>;
+  /** In a brief listing: the jobs of a target whose series have other `job` or `instance` labels than itself. */
+  readonly jobs?: readonly string[] | undefined;
 }
 
 interface Listed {
@@ -20,6 +23,7 @@ interface Listed {
   readonly status: TargetStatus;
   readonly refusal: string;
   readonly route?: TargetRoute | undefined;
+  readonly writers?: () => TargetWriter[];
 }
 
 interface Job {
@@ -44,19 +48,30 @@ function* refusedTargets({ refused, pool }: AssignedTargets): Generator<Listed> 
   }
 }
 
-export function listTargets({ name, assigned, running }: Job, node: string): ActiveTarget[] {
-  return [...running.values(), ...refusedTargets(assigned)].map(({ target, status, refusal, route }) => ({
-    discoveredLabels: target.discoveredLabels.toRecord(),
-    labels: target.publicLabels.toRecord(),
-    scrapePool: name,
-    scrapeUrl: target.url,
-    lastError: refusal === '' ? status.lastError : refusal,
-    lastScrape: status.lastScrapeMs === 0 ? neverScraped : new Date(status.lastScrapeMs).toISOString(),
-    lastScrapeDuration: status.lastDurationMs / 1000,
-    health: status.health,
-    scrapeInterval: formatDuration(target.intervalMs),
-    scrapeTimeout: formatDuration(target.timeoutMs),
-    node,
-    ...(route?.detour && { fetchedBy: route.detour.peer, fetchReason: route.detour.reason }),
-  }));
+const sharedJobs = (writers: readonly TargetWriter[] = []): readonly string[] | undefined =>
+  writers.filter(({ isShared }) => isShared).map(jobsOf)[0];
+
+export function listTargets(
+  { name, assigned, running }: Job,
+  node: string,
+  isBrief: boolean,
+): ActiveTarget[] {
+  return [...running.values(), ...refusedTargets(assigned)].map(
+    ({ target, status, refusal, route, writers }) => ({
+      ...(isBrief
+        ? { jobs: sharedJobs(writers?.()) }
+        : { discoveredLabels: target.discoveredLabels.toRecord() }),
+      labels: target.publicLabels.toRecord(),
+      scrapePool: name,
+      scrapeUrl: target.url,
+      lastError: refusal === '' ? status.lastError : refusal,
+      lastScrape: status.lastScrapeMs === 0 ? neverScraped : new Date(status.lastScrapeMs).toISOString(),
+      lastScrapeDuration: status.lastDurationMs / 1000,
+      health: status.health,
+      scrapeInterval: formatDuration(target.intervalMs),
+      scrapeTimeout: formatDuration(target.timeoutMs),
+      node,
+      ...(route?.detour && { fetchedBy: route.detour.peer, fetchReason: route.detour.reason }),
+    }),
+  );
 }
