@@ -10,6 +10,7 @@ export { PeerLists } from './discovery/peer_lists.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
 export { findTargetCall } from './discovery/target_names.ts';
+export { registerGroupMetrics } from './group_metrics.ts';
 export { jsonMessages } from './json_messages.ts';
 export { type CallerCounts, CallerUsage, type CallerUse } from './query/caller_usage.ts';
 export {
@@ -19,6 +20,7 @@ export {
   cancelQueryCall,
   handleActivityCalls,
 } from './query/calls.ts';
+export { GroupQueryTime } from './query/group_query_time.ts';
 export type { QueryOrigin, QueryRecord } from './query/query_accounting.ts';
 export { mergeQueryActivity } from './query/query_activity.ts';
 export { QueryService, type TableState } from './query/query_service.ts';

@@ -115,7 +115,7 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
   'src/services/dashboards': ['src/server/dashboards', 'src/services/usage'],
   'src/services/external_alertmanagers': ['src/actors'],
   'src/services/capacity': ['src/actors', 'src/server/api'],
-  'src/services/status': ['src/actors', 'src/server/api'],
+  'src/services/status': ['src/services/limits', 'src/server/api'],
   'src/services/takeover': ['src/bulk/migrate', 'src/services/gaps', 'src/alerts/state', 'src/server/api'],
   'src/node': [
     'src/services/takeover',
@@ -126,7 +126,6 @@ export const moduleImports: Readonly<Record<string, readonly string[]>> = {
     'src/server/access',
     'src/services/status',
     'src/services/capacity',
-    'src/services/limits',
     'src/services/gaps',
     'src/services/health',
   ],

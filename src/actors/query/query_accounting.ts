@@ -11,6 +11,7 @@ import {
   statsJson,
 } from '../../query/serving/index.ts';
 import type { Caller } from './caller_usage.ts';
+import type { GroupQueryTime } from './group_query_time.ts';
 import { QueryActivity, type QueryIdentity } from './query_activity.ts';
 
 /** The query's origin as the query log names it: `httpRequest` or `ruleGroup` with its fields. */
@@ -30,6 +31,7 @@ export interface QueryAccountingDeps {
   /** Called for each finished query. Must not throw. */
   readonly onDone?: (record: QueryRecord) => void;
   readonly tracer?: Tracer;
+  readonly groupTime?: GroupQueryTime;
 }
 
 /** Receives the time that a query waited in the queue. */
@@ -43,13 +45,21 @@ export class QueryAccounting {
   readonly #metrics: QueryMetrics;
   readonly #onDone: (record: QueryRecord) => void;
   readonly #tracer: Tracer;
+  readonly #groupTime: GroupQueryTime | undefined;
 
-  constructor({ clock, metrics, onDone = () => undefined, tracer = noTracer }: QueryAccountingDeps) {
+  constructor({
+    clock,
+    metrics,
+    onDone = () => undefined,
+    tracer = noTracer,
+    groupTime,
+  }: QueryAccountingDeps) {
     this.activity = new QueryActivity(clock);
     this.#clock = clock;
     this.#metrics = metrics;
     this.#onDone = onDone;
     this.#tracer = tracer;
+    this.#groupTime = groupTime;
   }
 
   /** Counts and traces a query, and reports it when it has finished. */
@@ -93,6 +103,7 @@ export class QueryAccounting {
       throw error;
     } finally {
       this.#metrics.running.dec();
+      this.#groupTime?.add(plain, (this.#clock.monotonicMs() - startedMs) / 1000 - turn.queueSeconds);
     }
   }
 
@@ -128,6 +139,7 @@ export class QueryAccounting {
         this.#onDone({ spec: { expr, ...plain, ...traced }, origin, stats });
         const samples = stats.samples.totalQueryableSamples;
         this.activity.add({ query: expr, rangeSeconds: 0, source }, { seconds, samples, hasFailed: false });
+        this.#groupTime?.add({ expr }, seconds);
       }
       return outcomes;
     } catch (error) {
@@ -142,8 +154,11 @@ export class QueryAccounting {
 
 function sourceOf({ httpRequest, ruleGroup }: QueryOrigin): string {
   if (ruleGroup !== undefined) return `rule group ${ruleGroup['name']}`;
-  const { clientIP = '', caller } = httpRequest ?? {};
-  return caller === undefined ? clientIP : `${caller} from ${clientIP}`;
+  const { clientIP = '', caller, grafanaUser } = httpRequest ?? {};
+  const client = caller === undefined ? clientIP : `${caller} from ${clientIP}`;
+  return grafanaUser === undefined
+    ? client
+    : `${client}, claiming Grafana user ${JSON.stringify(grafanaUser)}`;
 }
 
 function dashboardOf({ httpRequest = {} }: QueryOrigin): Pick<QueryIdentity, 'dashboard'> {

@@ -37,6 +37,7 @@ import {
 } from '../../query/serving/index.ts';
 import type { Router } from '../../storage/ingest/index.ts';
 import type { ClusterView } from '../../storage/shards/index.ts';
+import { GroupQueryTime } from '../query/group_query_time.ts';
 import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { QueryEntrance } from '../query/query_entrance.ts';
@@ -103,6 +104,7 @@ export class RuleSources {
       ...deps,
       // The node's metrics are sums over its threads, and the control thread reports the limit.
       metrics: new QueryMetrics(deps.registry, 0),
+      groupTime: new GroupQueryTime(() => deps.view.policy.seriesLimits, deps),
       onDone: (record) => {
         if (this.#options.hasQueryLog)
           deps.support.tellWhenRoom({ type: 'logQuery', record }).catch(() => undefined);

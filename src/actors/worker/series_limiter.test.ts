@@ -5,7 +5,7 @@ import { emptyTable } from '../../cluster/index.ts';
 import { silentLogger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
-import { RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
+import { type ActiveSeriesRequest, RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
 import { SeriesLimiter } from './series_limiter.ts';
 
 const series = Labels.fromRecord({ __name__: 'x' });
@@ -14,7 +14,8 @@ function setUp() {
   const clock = new VirtualClock();
   const quotas = new SeriesQuotas(clock);
   const shard = { series: 0, beforeVisit: (): void => undefined };
-  const eachActiveSeries = async ({ visit }: { visit: (labels: Labels) => void }): Promise<void> => {
+  const eachActiveSeries = async ({ visit, includesStale }: ActiveSeriesRequest): Promise<void> => {
+    if (includesStale) return;
     shard.beforeVisit();
     shard.beforeVisit = () => undefined;
     for (let i = 0; i < shard.series; i++) visit(series);

@@ -13,6 +13,8 @@ const restFactor = 50;
 const restMsPerSeriesMax = 0.1;
 /** The series of a shard that is being handed off are in no count, so the leader waits for them, at most this long. */
 const handoffWaitMs = 10_000;
+/** The ended series are counted only for display, so that count rests longer. */
+const headRest = { minMs: 30_000, factor: 500 };
 
 export interface QuotaReport {
   /** A grant applies only if it follows the last report, and the limits and owned shards are still the same. */
@@ -46,7 +48,9 @@ export class SeriesLimiter {
   #counted = this.#wanted;
   #generation = 0;
   #isCounting = false;
+  #isCountingHead = false;
   #dueMs = 0;
+  #headDueMs = 0;
 
   constructor(index: number, { nodeId }: { nodeId: string }, deps: Deps) {
     this.#name = `${nodeId}/${index}/${deps.clock.nowMs()}`;
@@ -63,11 +67,13 @@ export class SeriesLimiter {
     if (this.#shards.length !== view.table.shards.length) this.#shards = [...view.table.shards.keys()];
     const owned = hosted.ownOf(this.#shards).filter((shard) => view.owns(shard));
     quotas.share = owned.length / this.#shards.length;
+    quotas.shardCount = this.#shards.length;
     const complete = owned.filter((shard) => !view.awaitsHandoff(shard, handoffWaitMs));
     const wanted = { limits: JSON.stringify(limits), owned, complete };
     if (!isDeepStrictEqual(wanted, this.#wanted)) {
       this.#wanted = wanted;
       this.#generation++;
+      this.#headDueMs = 0;
       quotas.hasCurrentGrant = false;
     }
     if (this.#counted !== this.#wanted || clock.monotonicMs() >= this.#dueMs) void this.#count();
@@ -86,6 +92,10 @@ export class SeriesLimiter {
     }
     const countedFor = this.#counted === this.#wanted ? this.#counted.limits : '';
     return { id, countedFor, shards: this.#counted.complete, share: quotas.share, groups: quotas.report() };
+  }
+
+  get limits(): readonly SeriesLimit[] {
+    return this.#limits;
   }
 
   groups(): GroupUse[] {
@@ -116,8 +126,29 @@ export class SeriesLimiter {
     } catch (error) {
       log.warn({ err: errorText(error) }, 'Failed to count the series for series_limits; retrying');
     }
-    this.#isCounting = false;
     const endMs = clock.monotonicMs();
     this.#dueMs = endMs + Math.min(restFactor * (endMs - beganMs), restMsPerSeriesMax * visited);
+    this.#isCounting = false;
+    if (endMs >= this.#headDueMs) await this.#countHead();
+  }
+
+  async #countHead(): Promise<void> {
+    const { quotas, hosted, clock, log } = this.#deps;
+    if (this.#isCountingHead) return;
+    const census: Census = async (matchers, visit) => {
+      const request = { matchers, sinceMs: Number.NEGATIVE_INFINITY, includesStale: true, visit };
+      for (const shard of this.#wanted.owned) await hosted.eachActiveSeries({ shard, ...request });
+    };
+    const [beganMs, wanted] = [clock.monotonicMs(), this.#wanted];
+    this.#isCountingHead = true;
+    await quotas
+      .countHead(census)
+      .catch((error: unknown) =>
+        log.debug({ err: errorText(error) }, 'Failed to count the ended series; retrying'),
+      );
+    this.#isCountingHead = false;
+    const endMs = clock.monotonicMs();
+    if (wanted === this.#wanted)
+      this.#headDueMs = endMs + Math.max(headRest.minMs, headRest.factor * (endMs - beganMs));
   }
 }

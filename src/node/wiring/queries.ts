@@ -1,5 +1,5 @@
 /** Wires the query service. */
-import { CallerUsage, QueryService } from '../../actors/index.ts';
+import { CallerUsage, GroupQueryTime, QueryService } from '../../actors/index.ts';
 import { overloadReporter, refusalReporter } from '../../lib/base/index.ts';
 import { policyInForce } from '../../services/limits/index.ts';
 import type { PresentTable } from '../../storage/shards/index.ts';
@@ -25,5 +25,6 @@ export function wireQueries(context: ClusterContext, table: PresentTable): Query
     metrics: context.queryMetrics,
     onDone: (record) => context.queryLog.write(record),
     tracer: context.tracing,
+    groupTime: new GroupQueryTime(() => policyInForce(cluster.raft)?.policy.seriesLimits, context),
   });
 }

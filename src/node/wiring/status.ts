@@ -1,6 +1,7 @@
 /** Wires the verdict about the cluster to the API, the metrics and the built-in alerts. */
 import { problemsCall, type QueryService, readingsCall, ThreadReadings } from '../../actors/index.ts';
 import type { Problem } from '../../lib/base/index.ts';
+import { nearGroups, policyInForce } from '../../services/limits/index.ts';
 import {
   ClusterStatus,
   prometheusFileSize,
@@ -56,6 +57,7 @@ export function wireStatus(
     quorum,
     disabled: flags.builtinAlertsDisabled,
     ruleGroups: () => ruleCatalog.groups.values(),
+    nearGroups: () => nearGroups(cluster.raft, policyInForce(cluster.raft)?.policy.seriesLimits),
     scraped: (signal) => scrapedNodes(queries, cluster, Math.floor(clock.nowMs()), signal),
     // Prometheus pages until the takeover.
     outgoing: () => (takeover?.isWaiting || flags.isAgent ? undefined : rules.outgoing()),

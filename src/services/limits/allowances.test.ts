@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { Labels } from '../../lib/model/index.ts';
 import { parsePolicy } from '../../storage/policy/index.ts';
-import { type Grant, RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
-import { areComplete, divide, fullGroupsOf, grantsFor } from './allowances.ts';
+import { type Grant, RefusedSeries, SeriesQuotas, whileDividing } from '../../storage/tsdb/index.ts';
+import { areComplete, divide, grantsFor, groupLists, groupsToList } from './allowances.ts';
 
 const maxSeries = 1000;
 const { seriesLimits = [] } = parsePolicy(
@@ -12,17 +12,26 @@ const { seriesLimits = [] } = parsePolicy(
   'p.yml',
 );
 const series = Labels.fromRecord({ __name__: 'm', team: 'a' });
+const numbered = Array.from({ length: 1500 }, (_, i) =>
+  Labels.fromRecord({ __name__: 'm', team: 'a', i: `${i}` }),
+);
 
 class Worker {
   readonly quotas = new SeriesQuotas({ monotonicMs: () => 0 });
   active = 0;
   grant: Grant[] | undefined;
 
+  /** Whether a series was refused for good. */
+  hasLost = false;
+
   /** Offers that many series, of which the accepted ones are known. */
   scrape(exposed: number): void {
-    for (let i = this.active; i < exposed; i++) {
-      if (this.quotas.refusalOf(series, new RefusedSeries()) !== undefined) continue;
-      this.quotas.add(series);
+    const refused = new RefusedSeries();
+    for (const one of numbered.slice(this.active, exposed)) {
+      const refusal = this.quotas.refusalOf(one, refused);
+      this.hasLost ||= refusal !== undefined && refusal !== whileDividing;
+      if (refusal !== undefined) continue;
+      this.quotas.add(one);
       this.active++;
     }
   }
@@ -52,7 +61,7 @@ test('property: the workers never exceed the limit together, and soon use all of
     exposed: fc.nat(1500),
     fromRound: fc.nat(4),
   });
-  const holds = fc.property(fc.array(load, { minLength: 1, maxLength: 6 }), async (loads) => {
+  const holds = fc.asyncProperty(fc.array(load, { minLength: 1, maxLength: 6 }), async (loads) => {
     const workers = loads.map(() => new Worker());
     for (const [i, { quotas }] of workers.entries()) {
       quotas.share = (loads[i]?.shards ?? 0) / loads.reduce((sum, { shards }) => sum + shards, 0);
@@ -70,6 +79,42 @@ test('property: the workers never exceed the limit together, and soon use all of
       loads.reduce((sum, { exposed }) => sum + exposed, 0),
     );
     assert.ok(total() >= needed - workers.length, `${total()} of ${needed} series`);
+    for (const [i, worker] of workers.entries()) {
+      const isWaiting = worker.active < (loads[i]?.exposed ?? 0) && !worker.hasLost;
+      assert.ok(!isWaiting, `worker ${i} is still told to wait`);
+    }
+  });
+  await fc.assert(holds, { seed: 1, numRuns: 100 });
+});
+
+test('property: up to the limit every series is accepted within five rounds, however often it is repeated', async () => {
+  const load = fc.record({
+    shards: fc.integer({ min: 1, max: 9 }),
+    weight: fc.nat(20),
+    fromRound: fc.nat(3),
+  });
+  const inputs = [fc.array(load, { minLength: 2, maxLength: 6 }), fc.constantFrom(4, 30, 400)] as const;
+  const holds = fc.asyncProperty(...inputs, async (loads, max) => {
+    const sum = (key: 'shards' | 'weight') => loads.reduce((total, one) => total + one[key], 0);
+    const exposed = loads.map(({ weight }) => Math.floor((max * weight) / Math.max(1, sum('weight'))));
+    const workers = loads.map(() => new Worker());
+    for (const [i, { quotas }] of workers.entries()) {
+      quotas.share = (loads[i]?.shards ?? 0) / sum('shards');
+      await quotas.configure(
+        seriesLimits.map((limit) => ({ ...limit, maxSeries: max })),
+        async () => undefined,
+      );
+    }
+    for (let number = 0; number < 3 + 5; number++) {
+      round(workers, (i) => {
+        if (number < (loads[i]?.fromRound ?? 0)) return;
+        for (let retry = 0; retry < 3; retry++) workers[i]?.scrape(exposed[i] ?? 0);
+      });
+    }
+    assert.deepEqual(
+      workers.map(({ active, hasLost }) => [active, hasLost]),
+      exposed.map((count) => [count, false]),
+    );
   });
   await fc.assert(holds, { seed: 1, numRuns: 100 });
 });
@@ -119,6 +164,8 @@ test("a refusal names nothing of another sender's series", async () => {
   const refusal = (record: Record<string, string>, batch: RefusedSeries) =>
     quotas.refusalOf(Labels.fromRecord({ job: 'api', team: 'a', ...record }), batch)?.() ?? '';
   const first = new RefusedSeries();
+  refusal({ __name__: 'early' }, first);
+  quotas.grant(quotas.report().map(({ key }) => [key, 0]));
   refusal({ __name__: 'secret', customer: '1' }, first);
   assert.match(refusal({ __name__: 'secret', customer: '2' }, first), /"secret".*"customer"/);
   assert.match(
@@ -188,7 +235,7 @@ test('a group is full from 90 % of its limit, refused series included, until it 
   const isFull = (active: number, wanted: number, before: string[]) => {
     const groups = [{ key: 'k', maxSeries, active: active / 2, wanted: wanted / 2, allowance: 0 }];
     const report = { id: '', countedFor: '', shards: [], share: 0.5, groups };
-    return fullGroupsOf([report, report], before).includes('k');
+    return groupsToList(groupLists.full, [report, report], before).includes('k');
   };
   assert.deepEqual([isFull(880, 0, []), isFull(920, 0, []), isFull(500, 500, [])], [false, true, true]);
   assert.deepEqual([isFull(820, 0, ['k']), isFull(780, 0, ['k'])], [true, false]);
@@ -197,5 +244,8 @@ test('a group is full from 90 % of its limit, refused series included, until it 
 test('the keys of the full groups take at most 64 KiB', () => {
   const group = { maxSeries, active: maxSeries, wanted: 0, allowance: 0 };
   const groups = Array.from({ length: 5000 }, (_, i) => ({ ...group, key: `${i}`.padStart(29, '0') }));
-  assert.equal(fullGroupsOf([{ id: '', countedFor: '', shards: [], share: 1, groups }], []).length, 2048);
+  assert.equal(
+    groupsToList(groupLists.full, [{ id: '', countedFor: '', shards: [], share: 1, groups }], []).length,
+    2048,
+  );
 });

@@ -11,28 +11,50 @@ interface Use {
 }
 
 const tolerance = 1e-6;
-/** Fractions of its limit at which a group becomes full, and below which it no longer is. */
-const [fullFrom, fullUntil] = [0.9, 0.8];
+/** Fractions of its limit from which a group is listed, and below which it no longer is; and the length of the list. */
+export const groupLists = {
+  full: { from: 0.9, until: 0.8, lengthMax: 10_000, keepsExhausted: false },
+  /**
+   * Each of these has an alert, and the cluster's own alerts must have room too. A burst of new series stops counting all at
+   * once, and its alert must not resolve before the next one.
+   */
+  near: { from: 0.8, until: 0.75, lengthMax: 100, keepsExhausted: true },
+} as const;
 /** This fraction of the room that is left until a group is full goes to all workers, because a refused burst may never return. */
 const sharedRoom = 0.1;
-/** Bytes of the full groups' keys, which are one Raft entry. */
-const fullBytesMax = 64 << 10;
+/** Bytes of a list's keys, which are one Raft entry. */
+const listBytesMax = 64 << 10;
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
-/** Free series go first to the workers that refuse some, and the rest to all by their shards. */
+/** The most new series that one worker gets. Equal parts keep a huge demand from starving a small one. */
+function demandServed(uses: readonly Use[], maxSeries: number): number {
+  const total = sum(uses.map(({ active }) => active));
+  if (total >= maxSeries) return 0;
+  const demands = uses.map(({ wanted }) => wanted).sort((a, b) => a - b);
+  let free = maxSeries - total;
+  if (sum(demands) <= free) return Number.POSITIVE_INFINITY;
+  free -= sharedRoom * Math.max(0, groupLists.full.from * maxSeries - total);
+  let at = 0;
+  for (; (demands[at] as number) <= free / (demands.length - at); at++) free -= demands[at] as number;
+  return free / (demands.length - at);
+}
+
+/**
+ * Free series go first to the workers that refuse some. If that meets their demand, they also get half of the rest, because a
+ * sender that waits shows only the series of one request. What remains goes to all by their shards.
+ */
 function targetsOf(uses: readonly Use[], maxSeries: number): number[] {
   const total = sum(uses.map(({ active }) => active));
   if (total >= maxSeries) return uses.map(({ active }) => (active * maxSeries) / total);
-  const shared = sharedRoom * Math.max(0, fullFrom * maxSeries - total);
-  let free = maxSeries - total - shared;
-  const served = new Map<Use, number>();
-  // In equal parts, so that a huge demand does not starve a small one.
-  for (const [at, use] of uses.toSorted((a, b) => a.wanted - b.wanted).entries()) {
-    const part = Math.min(use.wanted, free / (uses.length - at));
-    served.set(use, part);
-    free -= part;
-  }
-  return uses.map((use) => use.active + (served.get(use) as number) + (free + shared) * use.share);
+  const most = demandServed(uses, maxSeries);
+  const served = uses.map(({ wanted }) => Math.min(wanted, most));
+  const rest = maxSeries - total - sum(served);
+  const refusing = most === Number.POSITIVE_INFINITY ? served.filter((part) => part > 0).length : 0;
+  const [extra, shared] = refusing > 0 ? [rest / 2 / refusing, rest / 2] : [0, rest];
+  return uses.map(
+    ({ active, wanted, share }, i) =>
+      active + (served[i] as number) + (wanted > 0 ? extra : 0) + shared * share,
+  );
 }
 
 /** An allowance is raised only by what no worker holds, because a worker may use its own until it hears of the cut. */
@@ -58,21 +80,29 @@ export function areComplete(reports: readonly QuotaReport[], limits: string, sha
   );
 }
 
-/** The sorted keys of the groups that are near their limit, counting refused series, by complete reports. */
-export function fullGroupsOf(reports: readonly QuotaReport[], before: readonly string[]): string[] {
+/** The sorted keys of the groups that belong on a list, counting refused series, by complete reports. */
+export function groupsToList(
+  { from, until, lengthMax, keepsExhausted }: (typeof groupLists)[keyof typeof groupLists],
+  reports: readonly QuotaReport[],
+  before: readonly string[],
+): string[] {
   const used = new Map<string, number>();
-  for (const { key, active, wanted, maxSeries } of reports.flatMap(({ groups }) => groups))
-    used.set(key, (used.get(key) ?? 0) + (active + wanted) / maxSeries);
-  const wasFull = new Set(before);
-  const full = [...used].filter(([key, part]) => part >= (wasFull.has(key) ? fullUntil : fullFrom));
+  for (const { key, active, wanted, maxSeries, wasExhausted } of reports.flatMap(({ groups }) => groups)) {
+    const part = Math.max((active + wanted) / maxSeries, keepsExhausted && wasExhausted ? from : 0);
+    used.set(key, (used.get(key) ?? 0) + part);
+  }
+  const listed = new Set(before);
   let bytes = 0;
-  return full
+  // Those that are listed stay, so that a list that has no room does not change all the time.
+  return [...used]
+    .filter(([key, part]) => part + tolerance >= (listed.has(key) ? until : from))
+    .sort(([a, ofA], [b, ofB]) => Number(listed.has(b)) - Number(listed.has(a)) || ofB - ofA)
     .map(([key]) => key)
-    .sort()
-    .filter((key) => {
+    .filter((key, at) => {
       bytes += Buffer.byteLength(JSON.stringify(key)) + 1;
-      return bytes <= fullBytesMax;
-    });
+      return at < lengthMax && bytes <= listBytesMax;
+    })
+    .sort();
 }
 
 /** The metric with the most series of one group, among each worker's largest. */
@@ -102,8 +132,17 @@ export function grantsFor(reports: readonly QuotaReport[]): Map<string, Grant[]>
     if (uses.every(({ active, wanted, share }) => wanted === 0 && active <= (maxSeries * share) / 2))
       continue;
     const largest = largestMetric(uses);
-    for (const [i, allowance] of divide(uses, maxSeries).entries())
-      grants.get(reports[i]?.id ?? '')?.push(largest ? [key, allowance, largest] : [key, allowance]);
+    const most = demandServed(uses, maxSeries);
+    for (const [i, allowance] of divide(uses, maxSeries).entries()) {
+      const hasRoom = Math.max(1, uses[i]?.wanted ?? 0) <= most;
+      // JSON would turn a missing metric into null, which a worker of 0.10 cannot read.
+      const grant: Grant = hasRoom
+        ? [key, allowance, largest ?? ['', 0], true]
+        : largest
+          ? [key, allowance, largest]
+          : [key, allowance];
+      grants.get(reports[i]?.id ?? '')?.push(grant);
+    }
   }
   return grants;
 }

@@ -1,4 +1,5 @@
 export { agreedRetention, historyInForce, retentionUpdate } from './agreed_retention.ts';
+export { type NearGroup, nearGroups } from './listed_groups.ts';
 export { agreedSection, PolicyAgreement, policyInForce } from './policy_agreement.ts';
 export { policyUsage } from './policy_usage.ts';
 export { RetentionMonitor } from './retention_monitor.ts';

@@ -95,6 +95,7 @@ function groupsOf(
     return {
       labels: Object.fromEntries(own.map(({ name, value }) => [name, value])),
       series: ofWorkers.reduce((sum, { active }) => sum + active, 0),
+      headSeries: ofWorkers.reduce((sum, { active, headSeries = active }) => sum + headSeries, 0),
       refusedSeries: ofWorkers.reduce((sum, { wanted }) => sum + wanted, 0),
       largestMetric: largest && { name: largest[0], series: largest[1] },
     };

@@ -1,17 +1,16 @@
 /** While the policy has series limits: gives them to this node's workers and, on the leader, divides them among all workers. */
 import { isDeepStrictEqual } from 'node:util';
 import { type LocalWorkers, type QuotaReport, seriesQuotasCall } from '../../actors/index.ts';
-import { neverMs, putJson, readJson } from '../../alerts/state/index.ts';
 import { type ClusterParts, isLiving } from '../../cluster/index.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import type { SeriesLimit } from '../../lib/model/index.ts';
 import type { Grant } from '../../storage/tsdb/index.ts';
-import { areComplete, fullGroupsOf, grantsFor } from './allowances.ts';
+import { areComplete, grantsFor } from './allowances.ts';
+import { listedGroups, listUpdates } from './listed_groups.ts';
 import { policyInForce } from './policy_agreement.ts';
 
 const roundMs = 2_000;
-const fullGroupsKey = 'full-groups';
 
 interface Deps {
   readonly cluster: ClusterParts<'members' | 'nodeId' | 'raft' | 'shards'>;
@@ -48,7 +47,7 @@ export class SeriesLimitRounds {
     const inForce = policyInForce(cluster.raft);
     const limits = inForce === undefined ? this.#own : (inForce.policy.seriesLimits ?? []);
     if (this.#isStopped || (limits.length === 0 && this.#limits.length === 0)) return;
-    const fullGroups = this.#fullGroups();
+    const fullGroups = listedGroups(cluster.raft, 'full');
     for (const worker of workers.running) worker.tell({ type: 'seriesLimits', limits, fullGroups });
     if (!isDue && isDeepStrictEqual(limits, this.#limits)) return;
     this.#limits = limits;
@@ -79,25 +78,16 @@ export class SeriesLimitRounds {
     for (const [node, reports] of ofNodes) {
       this.#grants.set(node, Object.fromEntries(reports.map(({ id }) => [id, grants.get(id) ?? []])));
     }
-    await this.#commitFullGroups(all);
+    await this.#commitLists(all);
   }
 
-  #fullGroups(): readonly string[] {
-    const entry = this.#deps.cluster.raft.keyed('policy').get(fullGroupsKey);
-    return entry === undefined ? [] : readJson<string[]>(entry);
-  }
-
-  /** They are in Raft so that a worker knows them before it owns a shard, and without a leader. */
-  async #commitFullGroups(reports: readonly QuotaReport[]): Promise<void> {
+  /** They are in Raft so that a worker knows them before it owns a shard, and so that alerts outlast a leader. */
+  async #commitLists(reports: readonly QuotaReport[]): Promise<void> {
     const { cluster, log } = this.#deps;
-    const before = this.#fullGroups();
-    const full = fullGroupsOf(reports, before);
-    if (isDeepStrictEqual(full, before)) return;
+    const updates = listUpdates(cluster.raft, reports);
+    if (updates.length === 0) return;
     try {
-      await cluster.raft.propose({
-        kind: 'updateEntries',
-        updates: [putJson('policy', fullGroupsKey, full, neverMs)],
-      });
+      await cluster.raft.propose({ kind: 'updateEntries', updates });
     } catch (error) {
       log.debug(
         { err: errorText(error) },

@@ -1,5 +1,11 @@
 /** The summed outcome of batches. */
-import { type AppendOutcome, emptyOutcome as emptyAppendOutcome } from '../tsdb/index.ts';
+import {
+  type AppendOutcome,
+  emptyOutcome as emptyAppendOutcome,
+  SampleVerdict,
+  whileDividing,
+} from '../tsdb/index.ts';
+import { noVerdict } from './batch_split.ts';
 
 export function emptyOutcome(): IngestOutcome {
   return { ...emptyAppendOutcome(), unavailable: 0 };
@@ -23,6 +29,19 @@ export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<Inge
   if (one.unavailableReason !== undefined) sum.unavailableReason = one.unavailableReason;
   if (one.isHeld === true) sum.isHeld = true;
   if (one.needsRetry === true) sum.needsRetry = true;
+}
+
+/** The sender has to repeat the deferred samples, like those whose shard is unavailable. */
+export function countDeferredAsUnavailable(outcome: IngestOutcome): void {
+  const { verdicts, limited } = outcome;
+  if (verdicts === undefined || limited === 0) return;
+  for (let at = 0; at < verdicts.length; at++) {
+    if (verdicts[at] !== SampleVerdict.deferred) continue;
+    verdicts[at] = noVerdict;
+    outcome.limited--;
+    outcome.unavailable++;
+  }
+  if (outcome.limited < limited) outcome.unavailableReason = whileDividing();
 }
 
 /** The outcome of routing a batch to the owners of its series. */

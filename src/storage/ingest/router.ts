@@ -33,7 +33,12 @@ import {
 import { type AppendOutcome, splitError } from '../tsdb/index.ts';
 import { type BatchPart, BatchSplitter, noVerdict, Placer } from './batch_split.ts';
 import { EarlierTotals, type TotalsDeps } from './earlier_totals.ts';
-import { addOutcome, emptyOutcome, type IngestOutcome } from './ingest_outcome.ts';
+import {
+  addOutcome,
+  countDeferredAsUnavailable,
+  emptyOutcome,
+  type IngestOutcome,
+} from './ingest_outcome.ts';
 import { BatchCutter, ingestParts, isShort } from './long_batch.ts';
 import { attemptDeadlineMs, OwnAppends } from './own_appends.ts';
 import { OwnerWatch } from './owner_watch.ts';
@@ -216,6 +221,7 @@ export class Router {
       const appended = await this.#write(shard, batch, origin, attempts);
       addOutcome(outcome, appended);
       if (appended.verdicts !== undefined) outcome.verdicts = appended.verdicts;
+      countDeferredAsUnavailable(outcome);
       if (attempts.mayBeStored) {
         // Exemplars that an earlier attempt has stored now look out of order.
         outcome.exemplarsRefused -= outcome.exemplarsOutOfOrder;

@@ -94,12 +94,13 @@ export {
 export { hasDeltas, totalIdleMsMax } from './shard/write/delta_totals.ts';
 export { futureToleranceMs, lagMaxMs, oldestOf } from './shard/write/head_appender.ts';
 export type { ShardObserver } from './shard/write/observer.ts';
+export { churnBound, churnPrefix, groupKey, type MetricCount } from './shard/write/quota_groups.ts';
+export { RefusedSeries, whileDividing } from './shard/write/quota_refusals.ts';
 export {
   type Census,
   type Grant,
+  type GroupCounter,
   type GroupUse,
-  type MetricCount,
-  RefusedSeries,
   SeriesQuotas,
 } from './shard/write/series_quotas.ts';
 export { headSeriesBytes, SeriesReserve, seriesWeight } from './shard/write/series_reserve.ts';

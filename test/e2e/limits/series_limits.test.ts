@@ -78,10 +78,39 @@ test('each team is held to its limit across the cluster, and series that end mak
       batch.add(Labels.fromRecord({ __name__: 'sent', team, i: `${i}` }), Date.now(), 1);
     return write(nodes[0]?.url ?? '', batch.finish());
   };
-  assert.deepEqual([await send('wide'), await send('other')], [400, 204]);
+  const decided = (team: string) =>
+    until('the limit is divided', async () => {
+      const status = await send(team);
+      return status !== 503 && status;
+    });
+  assert.deepEqual([await decided('wide'), await decided('other')], [400, 204]);
+
+  const headers = { 'x-grafana-user': 'kim' };
+  await fetch(`${nodes[0]?.url}/api/v1/query?query=sum(old{team="deep"})`, { headers });
+  assert.match(await text('status/queries'), /"source":"[^"]+, claiming Grafana user 'kim'"/);
+  const exported = async (name: string, team: string): Promise<number[]> => {
+    const texts = await Promise.all(nodes.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()));
+    const line = new RegExp(`^torchring_group_${name}\\{.*group="${team}".*\\} (.+)$`, 'gm');
+    return Array.from(texts.join('').matchAll(line), ([, value]) => Number(value));
+  };
+  const sum = async (name: string, team: string) => (await exported(name, team)).reduce((a, b) => a + b, 0);
+  await until('samples are counted', async () => (await sum('samples_total', 'deep')) >= 2_000);
+  assert.deepEqual(
+    [
+      await sum('series', 'deep'),
+      await sum('head_series', 'deep'),
+      [...new Set(await exported('max_series', 'deep'))],
+    ],
+    [905, 905, [1000]],
+  );
+  assert.ok((await sum('query_seconds_total', 'deep')) > 0);
+  assert.ok((await sum('refused_samples_total', 'wide')) >= 20);
+  assert.equal(await sum('refused_samples_total', 'deep'), 0);
 
   exposed.wide.metric = 'new';
   await reaches('new', 930, 955);
+  const wide = JSON.parse(await text('status/usage')).data.seriesLimits[0].groups[0];
+  assert.ok(wide.series <= 1000 && wide.headSeries >= 1_850, JSON.stringify(wide));
   assert.equal(await count('up == 1'), 10);
 
   limit(5000);

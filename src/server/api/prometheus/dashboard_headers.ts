@@ -1,4 +1,4 @@
-/** The headers with which Grafana, and the web UI, name the panel that sent a query. */
+/** The headers with which Grafana, and the web UI, name the panel and the user that sent a query. Any client can claim them. */
 import type { IncomingHttpHeaders } from 'node:http';
 import { unescape as percentDecoded } from 'node:querystring';
 
@@ -8,6 +8,7 @@ const headerOfField = Object.entries({
   dashboardTitle: 'x-dashboard-title',
   panelID: 'x-panel-id',
   panelTitle: 'x-panel-title',
+  grafanaUser: 'x-grafana-user',
 });
 
 /** Titles that are not ASCII arrive percent-encoded. */

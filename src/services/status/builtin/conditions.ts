@@ -2,7 +2,10 @@
 import type { Trend, WatchedMetric } from '../../../actors/index.ts';
 import { isBalancingTo } from '../../../cluster/index.ts';
 import type { ProblemCode } from '../../../lib/base/index.ts';
+import { MatchType, scopeText } from '../../../lib/model/index.ts';
 import type { ClusterOverview, StatusProblem } from '../../../server/api/index.ts';
+import { churnBound } from '../../../storage/tsdb/index.ts';
+import type { NearGroup } from '../../limits/index.ts';
 import { isHealthCode } from '../health_problems.ts';
 import { type BuiltinAlertName, builtinAlerts, type Condition } from './definitions.ts';
 import { crashingNodes, type Starts } from './starts.ts';
@@ -17,6 +20,7 @@ export interface Facts {
   /** The owners of shards whose disks are full. */
   readonly fullOwners: readonly string[];
   readonly starts: Starts;
+  readonly nearGroups?: readonly NearGroup[];
 }
 
 const metrics = {
@@ -100,6 +104,7 @@ export function conditionsOf(facts: Facts): Condition[] {
         .map((one) => ({ ...one, node })),
     ),
     ...ofLayout(facts),
+    ...(facts.nearGroups ?? []).map(nearLimit),
     ...crashingNodes(starts).map(
       (member): Condition => ({
         name: 'TorchringNodeCrashing',
@@ -113,6 +118,25 @@ export function conditionsOf(facts: Facts): Condition[] {
     diskFull(facts),
     ...all.map((one) => (besideFullDisk.has(one.name) ? one : { ...one, forMinutes: Infinity })),
   ];
+}
+
+/** The alert has the labels that all series of the group have, so that the team's own route receives it. */
+function nearLimit({ selector, maxSeries, isChurn }: NearGroup): Condition {
+  const own = selector.filter(
+    ({ type, name, value }) =>
+      type === MatchType.Equal && value !== '' && !/^(__.*|alertname|severity)$/.test(name),
+  );
+  const group = scopeText([selector]);
+  return {
+    name: 'TorchringSeriesLimitNear',
+    labels: { selector: group, ...Object.fromEntries(own.map(({ name, value }) => [name, value])) },
+    summary: isChurn
+      ? `The series ${group} are replaced almost as fast as their limit of ${maxSeries} allows, or faster.`
+      : `The series ${group} use 80% or more of their limit of ${maxSeries}.`,
+    description:
+      `New series are refused at the limit, or after ${churnBound.times} times as many were created in ${churnBound.minutes} minutes. ` +
+      'The Usage page shows the largest metric. Drop series, or ask for a higher max_series.',
+  };
 }
 
 /** A node's own reason may quote a tenant's rules, queries or labels, which the receiver may not be allowed to see. */

@@ -28,6 +28,7 @@ export type BuiltinAlertName = `Torchring${
   | 'NeedsNodes'
   | 'MemoryHigh'
   | 'SamplesRefused'
+  | 'SeriesLimitNear'
   | 'DiskFull'
   | 'DiskFillingUp'
   | 'CompactionFailing'
@@ -52,6 +53,8 @@ export const builtinAlerts: Readonly<Record<BuiltinAlertName, Definition>> = {
   TorchringNeedsNodes: warning(60, 'docs/operate/grow.md#do-i-need-another-node'),
   TorchringMemoryHigh: warning(15, troubleshoot('samples.md#memory-is-short')),
   TorchringSamplesRefused: warning(15, troubleshoot('samples.md#samples-are-refused')),
+  // The series of a rollout count twice for up to five minutes.
+  TorchringSeriesLimitNear: warning(10, 'docs/operate/policy.md#warn-and-charge-a-team'),
   // Other replicas take over from a full disk well within this time.
   TorchringDiskFull: critical(0.5, troubleshoot('disks.md#a-full-disk')),
   TorchringDiskFillingUp: warning(15, troubleshoot('disks.md#a-disk-is-filling-up')),

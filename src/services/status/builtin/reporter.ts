@@ -16,6 +16,7 @@ import type { Calls } from '../../../lib/calls/index.ts';
 import { Labels } from '../../../lib/model/index.ts';
 import type { ClusterOverview } from '../../../server/api/index.ts';
 import { fullOwners } from '../../../storage/shards/index.ts';
+import type { NearGroup } from '../../limits/index.ts';
 import type { ClusterStatus } from '../cluster_status.ts';
 import { AlertStates, type BuiltinAlert, type Round, type SavedStates } from './alert_states.ts';
 import { readingsOfOlderNode } from './compat/readings_0_10.ts';
@@ -44,6 +45,7 @@ export interface ReporterDeps {
   readonly quorum: { readonly mayActAlone: boolean };
   readonly disabled: readonly string[];
   readonly ruleGroups: () => Iterable<RuleGroupConfig>;
+  readonly nearGroups?: () => readonly NearGroup[];
   readonly scraped: (signal: AbortSignal) => Promise<readonly ScrapedNode[]>;
   /** Undefined while this node must send nothing. */
   readonly outgoing: () => OutgoingOptions | undefined;
@@ -154,7 +156,8 @@ export class Reporter {
     const nowMs = Math.floor(clock.nowMs());
     this.#mergeStored(term, nowMs);
     term.states.starts = startsAfter(term.states.starts, view.members, nowMs);
-    const conditions = conditionsOf({ view, trends, fullOwners: full, starts: term.states.starts }).filter(
+    const facts = { view, trends, fullOwners: full, starts: term.states.starts };
+    const conditions = conditionsOf({ ...facts, nearGroups: this.#deps.nearGroups?.() ?? [] }).filter(
       ({ name }) => !disabled.includes(name),
     );
     const mayFire = !cluster.raft.lacksQuorum || quorum.mayActAlone;

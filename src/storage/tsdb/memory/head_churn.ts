@@ -39,12 +39,28 @@ export class HeadChurn {
 
   /** Counts the series whose newest in-order sample is older than `beforeMs`. Walks the shard's series. */
   endedCount(shard: number, beforeMs: number): number {
+    return this.#eachEnded(shard, beforeMs);
+  }
+
+  /** The labels of one in every `stride` of those series. */
+  endedSample(shard: number, beforeMs: number, stride: number): Labels[] {
+    const sample: Labels[] = [];
+    this.#eachEnded(shard, beforeMs, (slot, at) => {
+      // The offset varies, because the labels of a target's series repeat in cycles.
+      if (at % stride === (Math.floor(at / stride) * 7919) % stride) sample.push(this.#index.labels(slot));
+    });
+    return sample;
+  }
+
+  #eachEnded(shard: number, beforeMs: number, visit?: (slot: number, at: number) => void): number {
     const { series } = this.#index;
     const { slots, from, to } = this.#index.all(shard);
     let count = 0;
     for (let k = from; k < to; k++) {
       const slot = slots[k] as number;
-      if (series.isLive(slot) && series.page(slot).newestMs(slot & pageMask) < beforeMs) count++;
+      if (!series.isLive(slot) || series.page(slot).newestMs(slot & pageMask) >= beforeMs) continue;
+      visit?.(slot, count);
+      count++;
     }
     return count;
   }

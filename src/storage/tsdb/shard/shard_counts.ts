@@ -1,7 +1,7 @@
 /** What a shard adds to the metrics that all shards share. */
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { TsdbMetrics } from '../metrics.ts';
-import type { AppendOutcome } from './write/verdicts.ts';
+import { type AppendOutcome, deferredCount } from './write/verdicts.ts';
 
 export class ShardCounts {
   readonly #metrics: TsdbMetrics;
@@ -37,6 +37,6 @@ export class ShardCounts {
     metrics.outOfOrder.inc({ type }, outcome.outOfOrder);
     metrics.outOfBounds.inc({ type }, outcome.tooFarInFuture);
     metrics.tooOld.inc({ type }, outcome.tooOld);
-    metrics.limited.inc(outcome.limited);
+    metrics.limited.inc(outcome.limited - deferredCount(outcome));
   }
 }

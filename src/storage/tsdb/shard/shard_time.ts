@@ -10,6 +10,7 @@ import type { StoreTime } from '../retention/store_time.ts';
 import { dueFloorMs, outOfOrderFlushCount } from './maintenance/block_flush.ts';
 import type { AppendOptions } from './shard_store.ts';
 import { type AdmitRules, futureToleranceMs, lagMaxMs } from './write/head_appender.ts';
+import type { SeriesQuotas } from './write/series_quotas.ts';
 import type { SeriesReserve } from './write/series_reserve.ts';
 
 export interface ShardTimeDeps {
@@ -19,6 +20,7 @@ export interface ShardTimeDeps {
   /** Undefined: the clock is trusted. */
   readonly time: StoreTime | undefined;
   readonly reserve: SeriesReserve | undefined;
+  readonly quotas: SeriesQuotas | undefined;
 }
 
 /** With so many blocks in memory, appends wait for the flushing. */
@@ -39,6 +41,8 @@ const endedShareMin = 1 / 8;
 /** The same without memory pressure, as when a large target has been spread or removed. */
 const endedSeriesMinAtEase = 40_000;
 const endedShareMinAtEase = 1 / 2;
+/** So many ended series show which groups of the series limits they belong to. */
+const endedSampleMax = 1_000;
 
 /** While memory is low, known series are flushed early too, once the head spans this time. */
 const crowdedSpanMs = 3 * endedMs;
@@ -87,6 +91,7 @@ export class ShardTime {
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
       mayBeOvertaken: options.mayBeOvertaken === true,
+      mayBeDeferred: options.mayBeDeferred === true,
       mayBeLiveElsewhere: options.mayBeLiveElsewhere,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,
@@ -182,23 +187,33 @@ export class ShardTime {
     );
   }
 
-  /** The floor of a flush that takes many ended series, or the samples of a crowded head, out of memory. Without memory pressure, one in a block's range at most. */
+  /**
+   * The floor of a flush that takes many ended series, or the samples of a crowded head, out of memory. Without memory pressure
+   * there is one in a block's range at most, unless a series limit needs more.
+   */
   earlyFloorMs(nowMs: number): number | undefined {
-    const { head, reserve } = this.#deps;
+    const { head, reserve, quotas } = this.#deps;
     const { series } = head.stats(this.#shard);
     const isAtEase = reserve?.isUnderPressure(head.churn.freeSlots) !== true;
-    const worthwhile = isAtEase
-      ? Math.max(endedSeriesMinAtEase, series * endedShareMinAtEase)
-      : Math.max(endedSeriesMin, series * endedShareMin);
-    const endedMin = this.isCrowded() ? 0 : worthwhile;
-    if (series < endedMin || (isAtEase && head.floorMs(this.#shard) % blockRangeMs > 0)) return undefined;
+    const worthwhile = Math.max(endedSeriesMin, series * endedShareMin);
+    const isFlushedEarly = head.floorMs(this.#shard) % blockRangeMs > 0;
+    const atEase = isFlushedEarly ? Infinity : Math.max(endedSeriesMinAtEase, series * endedShareMinAtEase);
+    const endedMin = isAtEase ? atEase : this.isCrowded() ? 0 : worthwhile;
+    const limits = quotas?.hasLimits === true ? quotas : undefined;
+    if (series < Math.min(endedMin, limits ? worthwhile : Infinity)) return undefined;
     if (nowMs - this.deltasAtMs < lagMaxMs) return undefined;
     if (isAtEase && nowMs - this.#caughtUpAtMs < endedMs) return undefined;
     // A sender that lags has not ended its series.
     const newestMs = nowMs - this.#lastAppendMs < endedMs ? head.maxTimeMs(this.#shard) : nowMs;
     const floorMs = Math.floor(Math.min(nowMs, newestMs, this.horizonMs)) - endedMs;
     if (!Number.isFinite(floorMs) || floorMs < head.floorMs(this.#shard) + endedMs) return undefined;
-    if (head.churn.endedCount(this.#shard, floorMs) < endedMin) return undefined;
+    const ended = head.churn.endedCount(this.#shard, floorMs);
+    if (ended < endedMin) {
+      if (limits === undefined || ended < worthwhile) return undefined;
+      const stride = Math.ceil(ended / endedSampleMax);
+      const sample = head.churn.endedSample(this.#shard, floorMs, stride);
+      if (limits.excessEnded(sample, stride) < worthwhile) return undefined;
+    }
     // The head appender knows an early floor by its place inside a block's range.
     return floorMs % blockRangeMs === 0 ? floorMs - 1 : floorMs;
   }

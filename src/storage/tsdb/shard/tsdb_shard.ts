@@ -82,7 +82,7 @@ export class TsdbShard implements ShardStore {
     this.splits = deps.splits;
     const { head, blocks, rules, log, commit, engine, payload, pastChanges, time, clock } = deps;
     const counts = new ShardCounts(deps.metrics);
-    const shardTime = new ShardTime(shard, { head, rules, time, reserve: deps.reserve }, clock.nowMs());
+    const shardTime = new ShardTime(shard, deps, clock.nowMs());
     const writer = new ShardWriter(shard, { head, log, blocks, commit, payload, counts });
     this.#counts = counts;
     this.#time = shardTime;

@@ -13,6 +13,7 @@ import { formatCount, formatSeconds, formatValue } from '../../lib/format.ts';
 interface Group {
   labels: Record<string, string>;
   series: number;
+  headSeries: number;
   refusedSeries: number;
   largestMetric?: { name: string; series: number };
 }
@@ -124,7 +125,15 @@ function LimitCard({ match, per, maxSeries, groupCount, groups }: Limit) {
         cell: ({ series }) => <Fill percent={(100 * series) / maxSeries} />,
         sortBy: ({ series }) => series,
       },
-      numberColumn('Series', (row) => row.series, formatCount),
+      numberColumn('Active series', (row) => row.series, formatCount),
+      {
+        ...numberColumn<Group>(
+          'In memory, with ended',
+          (row) => row.headSeries,
+          (series) => `${formatCount(series)} (${Math.floor((100 * series) / Math.max(1, maxSeries))}%)`,
+        ),
+        width: 200,
+      },
       numberColumn('Refused', (row) => row.refusedSeries, formatCount),
     ],
     [isGrouped, maxSeries],

@@ -20,13 +20,23 @@ export interface ActiveSeriesRequest {
   readonly stride?: number;
   /** Also visits stale series whose target still exists, until two successful scrapes have lacked them. */
   readonly includesUnconfirmed?: boolean;
+  /** Also visits all stale series. */
+  readonly includesStale?: boolean;
   readonly visit: (labels: Labels) => void;
 }
 
 /** Visits the series whose newest sample is from `sinceMs` on and no staleness marker. */
 export async function visitActiveSeries(
   head: HeadStore,
-  { shard, matchers, sinceMs, stride = 1, includesUnconfirmed = false, visit }: ActiveSeriesRequest,
+  {
+    shard,
+    matchers,
+    sinceMs,
+    stride = 1,
+    includesUnconfirmed = false,
+    includesStale = false,
+    visit,
+  }: ActiveSeriesRequest,
   pace: Pace,
 ): Promise<void> {
   const refs = head.churn.recentRefs(shard, matchers, sinceMs);
@@ -38,7 +48,9 @@ export async function visitActiveSeries(
   for (let at = 0; at < refs.length; at += stride) {
     // The offset varies, because the labels of a target's series repeat in cycles.
     const ref = refs[at + (((at / stride) * 7919) % stride)] ?? -1;
-    const newest = head.sample(ref);
+    const newest = includesStale ? undefined : head.sample(ref);
+    const labels = includesStale ? head.labelsOf(ref) : undefined;
+    if (labels !== undefined) visit(labels);
     if (newest !== undefined) {
       const isStale =
         newest.histogram?.isStale ??

@@ -537,6 +537,7 @@ class EngineStoreDirectory implements StoreDirectory {
       rules: this.#rules,
       time: this.#time,
       reserve: this.#options.reserve,
+      quotas: this.#options.quotas,
       clock: this.#clock,
       breathe: this.#blockDeps.breathe,
       snapshotter: new HeadSnapshotter(this.#snapshotPace, this.#options.snapshotSamplesMin),

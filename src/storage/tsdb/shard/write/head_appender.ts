@@ -23,8 +23,10 @@ import { appendable, type Bounds, type TimeRules } from './appendable.ts';
 import { assertConsistent } from './batch_checks.ts';
 import { admitsMetadata } from './metadata_limit.ts';
 import { setMetadata } from './observer.ts';
+import { RefusedSeries, whileDividing } from './quota_refusals.ts';
 import type { Refusal } from './refusals.ts';
-import { RefusedSeries, type SeriesQuotas } from './series_quotas.ts';
+import { SampleEstimate } from './sample_estimate.ts';
+import type { SeriesQuotas } from './series_quotas.ts';
 import type { SeriesReserve } from './series_reserve.ts';
 import { type AppendOutcome, countVerdict, emptyOutcome, SampleVerdict } from './verdicts.ts';
 
@@ -49,6 +51,8 @@ export interface AdmitRules extends TimeRules {
   readonly isRepeated: boolean;
   /** See AppendOptions. */
   readonly mayBeOvertaken: boolean;
+  /** See AppendOptions. */
+  readonly mayBeDeferred: boolean;
 }
 
 /** What the shard knows beside its head. */
@@ -93,6 +97,7 @@ export class HeadAppender {
   readonly #exemplars: ExemplarRing;
   readonly #reserve: SeriesReserve | undefined;
   readonly #quotas: SeriesQuotas | undefined;
+  readonly #estimate: SampleEstimate | undefined;
   /** The reason why the first refused new series of the current batch was refused. */
   #refusal: Refusal | undefined;
   #overLimit: RefusedSeries | undefined;
@@ -114,6 +119,7 @@ export class HeadAppender {
 
   constructor(head: HeadStore, exemplars: ExemplarRing, reserve?: SeriesReserve, quotas?: SeriesQuotas) {
     this.#quotas = quotas;
+    this.#estimate = quotas && new SampleEstimate(head, quotas);
     this.#reserve = reserve;
     if (reserve !== undefined) head.churn.listen(reserve);
     this.#head = head;
@@ -183,6 +189,7 @@ export class HeadAppender {
       if (isRefusal(verdict, rules)) outcome.firstError ??= refusalText(verdict, batch, i, rules);
     }
     this.#head.endAppends();
+    if (rules.checksNewSeries) this.#estimate?.note(batch, refs, verdicts);
     if (verdicts !== undefined) outcome.verdicts = verdicts;
     if (this.#refusal !== undefined) outcome.firstError = this.#refusal();
     if (batch.exemplars !== undefined) this.#takeExemplars(place, batch, refs, rules, outcome);
@@ -397,10 +404,14 @@ export class HeadAppender {
     this.#overLimit ??= new RefusedSeries();
     const overLimit = isRuleResult ? undefined : quotas?.refusalOf(labels, this.#overLimit);
     const refusal = overLimit ?? reserve?.take({ labels, isRuleResult, freeSlots });
-    if (refusal === undefined) quotas?.add(labels);
-    else if (isMarker) return SampleVerdict.duplicate;
-    this.#refusal ??= refusal;
-    return refusal === undefined ? SampleVerdict.ok : SampleVerdict.limited;
+    if (refusal === undefined) {
+      quotas?.add(labels);
+      return SampleVerdict.ok;
+    }
+    const isDeferred = refusal === whileDividing && rules.mayBeDeferred;
+    if (isMarker && !isDeferred) return SampleVerdict.duplicate;
+    if (this.#refusal === undefined || this.#refusal === whileDividing) this.#refusal = refusal;
+    return isDeferred ? SampleVerdict.deferred : SampleVerdict.limited;
   }
 
   /**
@@ -590,6 +601,7 @@ function mayBeStored(verdict: SampleVerdict, batch: WriteBatch, i: number): bool
     verdict !== SampleVerdict.ok &&
     verdict !== SampleVerdict.duplicate &&
     verdict !== SampleVerdict.limited &&
+    verdict !== SampleVerdict.deferred &&
     batch.startTimes?.[i] !== deltaStartTime
   );
 }

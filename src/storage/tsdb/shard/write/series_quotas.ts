@@ -5,21 +5,18 @@
  */
 import type { Clock, OnRefusal } from '../../../../lib/base/index.ts';
 import {
-  compileScope,
   type Labels,
-  limitId,
   type Matcher,
-  MatchType,
   matchesAll,
   metricNameLabel,
   type SeriesLimit,
 } from '../../../../lib/model/index.ts';
-import { NewValues } from './new_values.ts';
-import { isReportSeries, labelText, metricText, quoted, type Refusal, reportedMs } from './refusals.ts';
+import { churnPrefix, compileLimits, Group, groupKey, type Limit, type MetricCount } from './quota_groups.ts';
+import { type RefusedSeries, whileDividing } from './quota_refusals.ts';
+import { isReportSeries, quoted, type Refusal, reportedMs } from './refusals.ts';
 
-export type MetricCount = readonly [metric: string, series: number];
-
-export type Grant = readonly [key: string, allowance: number, largest?: MetricCount];
+/** With `hasRoom`, the limit suffices for the series that the worker refuses, and a later grant will cover them. */
+export type Grant = readonly [key: string, allowance: number, largest?: MetricCount, hasRoom?: true];
 
 export interface GroupUse {
   readonly key: string;
@@ -30,90 +27,32 @@ export interface GroupUse {
   readonly wanted: number;
   /** The metrics with the most series at the last count. */
   readonly largest?: readonly MetricCount[];
+  /** The limit was reached in the last minutes. */
+  readonly wasExhausted?: true;
+  /** The active and ended series in the head. The reports to the leader lack it. */
+  readonly headSeries?: number;
 }
 
-/** Visits the active series that pass the matchers, in the shards that the worker owns. */
+/** Visits the series that pass the matchers, in the shards that the worker owns. */
 export type Census = (matchers: readonly Matcher[], visit: (labels: Labels) => void) => Promise<void>;
+
+export interface GroupCounter {
+  add(key: string, limit: SeriesLimit, amount: number): void;
+}
 
 /** Demand is remembered for this long, which outlasts any usual scrape interval. */
 const wantedMs = 5 * 60_000;
-/** A batch records at most this many sources, to name the cause of its refusals. */
-const sourcesMax = 32;
 const largestMax = 3;
-
-interface Limit extends SeriesLimit {
-  /** Depends on `match` and `per` only, so that a group keeps its key through other changes of the policy. */
-  readonly id: string;
-  readonly matchers: readonly Matcher[];
-}
-
-/** If several limits differ only in `max_series`, the lowest one applies. */
-function compileLimits(limits: readonly SeriesLimit[]): Limit[] {
-  const byId = new Map<string, Limit>();
-  for (const limit of limits.toSorted((a, b) => b.maxSeries - a.maxSeries)) {
-    const id = limitId(limit);
-    byId.set(id, { ...limit, id, matchers: compileScope([limit.match]).flat() });
-  }
-  return [...byId.values()];
-}
-
-class Group {
-  readonly key: string;
-  readonly limit: Limit;
-  active = 0;
-  /** Since the running count began. */
-  added = 0;
-  granted: number | undefined;
-  largest: readonly MetricCount[] = [];
-  /** From the last grant. */
-  largestInCluster: MetricCount | undefined;
-  wanted = 0;
-  refusedSinceReport = 0;
-  refusedAtMs: number = Number.NEGATIVE_INFINITY;
-
-  constructor(key: string, limit: Limit) {
-    this.key = key;
-    this.limit = limit;
-  }
-}
-
-/** The series that limits have refused in one batch. A message names only those, since other tenants' may be in the same group. */
-export class RefusedSeries {
-  readonly #sources = new Map<string, { job: string; metric: string; refused: number; values: NewValues }>();
-
-  add(labels: Labels, group: Group, share: number): Refusal {
-    const [job, metric] = [labels.get('job'), labels.get(metricNameLabel)];
-    const key = `${job}\0${metric}`;
-    const source = this.#sources.get(key) ?? { job, metric, refused: 0, values: new NewValues() };
-    if (this.#sources.size < sourcesMax) this.#sources.set(key, source);
-    source.refused++;
-    source.values.add(labels);
-    return () => {
-      const most = [...this.#sources.values()].reduce((a, b) => (b.refused > a.refused ? b : a), source);
-      const { limit, largestInCluster: [largest, series] = [undefined, (limit.maxSeries * share) / 2] } =
-        group;
-      const cause =
-        most.metric === largest || most.refused > series
-          ? `${metricText(most.metric, most.job)} has the most of them${labelText(most)}`
-          : `no room is left for ${metricText(most.metric, most.job)}${labelText(most)}; the Usage page shows the largest metric`;
-      const own = limit.per.map((name) => ({ type: MatchType.Equal, name, value: labels.get(name) }));
-      const selector = compileScope([[...limit.match, ...own]])
-        .flat()
-        .join(', ');
-      return (
-        `new series refused because of a series limit: ${cause}. ` +
-        `This worker's part of the ${limit.maxSeries} series for {${selector}} is used up. ` +
-        'Drop the metric or the label with metric_relabel_configs or in the sender, or raise max_series'
-      );
-    };
-  }
-}
+/** A group's ended series may be this many times its limit before they leave the head early. One rollout stays below that. */
+const endedTimesMax = 2;
 
 export class SeriesQuotas {
   /** Reports refusals at the shards' fixed limits. */
   readonly onRefusal: OnRefusal | undefined;
   /** The fraction of all shards that this worker owns. */
   share = 0;
+  shardCount = 1;
+  counters: Readonly<Record<'stored' | 'refused', GroupCounter>> | undefined;
   /** The keys of the groups that are near their limit in the whole cluster. */
   fullGroups: ReadonlySet<string> = new Set();
   /** Whether the last grant was for the present shards and limits. Otherwise a full group has no default allowance. */
@@ -150,48 +89,89 @@ export class SeriesQuotas {
     if (!this.hasLimits) [this.#limits, this.#groups] = [next.#limits, next.#groups];
     // No earlier count covers these shards, as after a move.
     await next.recount(census, () => true);
-    for (const { key, limit, granted, active } of this.#groups.values()) {
+    for (const { key, limit, granted, active, created, inHead, isExhausted } of this.#groups.values()) {
       const kept = next.#limits.find(({ id }) => id === limit.id);
-      if (kept === undefined || granted === undefined) continue;
+      if (kept === undefined) continue;
       const group = next.#group(key, kept);
+      Object.assign(group, { created, inHead }, created && { active });
+      group.isExhausted = isExhausted && kept.maxSeries <= limit.maxSeries;
+      if (granted === undefined) continue;
       const room = granted - active + (kept.maxSeries - limit.maxSeries) * this.share;
       group.granted = Math.max(0, group.active + room);
     }
     [this.#limits, this.#groups, this.#refused] = [next.#limits, next.#groups, undefined];
   }
 
-  /** Why a new series is refused, if it is. */
+  /** Why a new series is refused, if it is. That is `whileDividing` unless the group is known to lack the room. */
   refusalOf(labels: Labels, refused: RefusedSeries): Refusal | undefined {
     if (isReportSeries(labels)) return undefined;
+    let waitsFor: Limit | undefined;
     for (const limit of this.#limits) {
       if (!matchesAll(limit.matchers, labels)) continue;
       const group = this.#groupOf(limit, labels);
-      if (group.active + 1 <= this.#allowanceOf(group)) continue;
+      const fits = group.active + 1 <= this.#allowanceOf(group);
+      // A series that waits for a limit asks its bound on churn for room too, or it would wait for one after the other.
+      if (fits && (waitsFor === undefined || limit.boundsChurnOf !== waitsFor)) continue;
       const atMs = this.#clock.monotonicMs();
-      group.wanted = Math.max(group.wanted, ++group.refusedSinceReport);
-      group.refusedAtMs = atMs;
+      group.want(labels, atMs);
+      if (fits) continue;
+      waitsFor = limit;
+      if (!group.isExhausted && group.active + group.wanted <= limit.maxSeries) continue;
+      group.exhaustedAtMs = atMs;
       this.#refused = { refusal: refused.add(labels, group, this.share), group, atMs };
+      const counted = limit.boundsChurnOf ?? limit;
+      this.counters?.refused.add(counted === limit ? group.key : groupKey(counted, labels), counted, 1);
       return this.#refused.refusal;
     }
-    return undefined;
+    return waitsFor && whileDividing;
   }
 
   /** A new series was accepted. */
   add(labels: Labels): void {
-    for (const limit of this.#limits) {
-      if (!matchesAll(limit.matchers, labels)) continue;
-      const group = this.#groupOf(limit, labels);
-      group.active++;
-      group.added++;
-      if (group.wanted > 0) group.wanted--;
+    const nowMs = this.#clock.monotonicMs();
+    for (const limit of this.#limits)
+      if (matchesAll(limit.matchers, labels)) this.#groupOf(limit, labels).add(labels, nowMs);
+  }
+
+  /** A stored sample of this series stands for so many. */
+  noteSamples(labels: Labels, samples: number): void {
+    for (const limit of this.#ofPolicy)
+      if (matchesAll(limit.matchers, labels))
+        this.counters?.stored.add(groupKey(limit, labels), limit, samples);
+  }
+
+  /**
+   * Takes a sample of one shard's ended series, each of which stands for `stride`. Returns how many of those belong to groups
+   * that hold more than the shard's share of what their limit allows.
+   */
+  excessEnded(sample: readonly Labels[], stride: number): number {
+    const excess = new Set<Labels>();
+    for (const limit of this.#ofPolicy) {
+      const matching = sample.filter((labels) => matchesAll(limit.matchers, labels));
+      for (const ended of Map.groupBy(matching, (labels) => groupKey(limit, labels)).values())
+        if (ended.length * stride > (endedTimesMax * limit.maxSeries) / this.shardCount)
+          for (const labels of ended) excess.add(labels);
     }
+    return excess.size * stride;
+  }
+
+  /** `census` visits the ended series too. */
+  async countHead(census: Census): Promise<void> {
+    const counts = new Map<Group, number>();
+    for (const limit of this.#ofPolicy) {
+      await census(limit.matchers, (labels) => {
+        const group = this.#groupOf(limit, labels);
+        counts.set(group, (counts.get(group) ?? 0) + 1);
+      });
+    }
+    for (const group of this.#groups.values()) group.inHead = counts.get(group) ?? 0;
   }
 
   /** Series that moved to another worker take their part of a granted allowance with them; those that ended leave it here. */
   async recount(census: Census, haveShardsMoved: () => boolean): Promise<void> {
     for (const group of this.#groups.values()) group.added = 0;
     const counts = new Map<Group, Map<string, number>>();
-    for (const limit of this.#limits) {
+    for (const limit of this.#ofPolicy) {
       await census(limit.matchers, (labels) => {
         const group = this.#groupOf(limit, labels);
         const [byMetric = new Map(), metric] = [counts.get(group), labels.get(metricNameLabel)];
@@ -202,18 +182,11 @@ export class SeriesQuotas {
     // Asked last, because shards can move during the census.
     const isMove = haveShardsMoved();
     for (const group of this.#groups.values()) {
-      const metrics = [...(counts.get(group) ?? [])].sort(([, a], [, b]) => b - a);
-      const counted = metrics.reduce((sum, [, series]) => sum + series, 0);
-      group.largest = metrics.slice(0, largestMax);
-      if (isMove && group.granted !== undefined)
-        group.granted = Math.max(0, group.granted + counted - group.active);
-      // A series added during the census may be in both `counted` and `added`. Counting it twice would claim
-      // allowance from other workers, so the running count caps the result, unless shards have moved.
-      const most = counted + group.added;
-      group.active = isMove ? most : Math.max(counted, Math.min(most, group.active));
+      if (group.limit.boundsChurnOf === undefined) applyCount(group, counts.get(group), isMove);
+      else group.forgetOldSeries(nowMs);
       if (nowMs - group.refusedAtMs <= wantedMs) continue;
-      group.wanted = 0;
-      if (group.active === 0 && group.granted === undefined) this.#groups.delete(group.key);
+      [group.wanted, group.refusedSinceReport] = [0, undefined];
+      if (group.active + group.inHead === 0 && group.granted === undefined) this.#groups.delete(group.key);
     }
   }
 
@@ -221,33 +194,50 @@ export class SeriesQuotas {
   grant(grants: Iterable<Grant>): void {
     this.hasCurrentGrant = true;
     for (const group of this.#groups.values())
-      [group.granted, group.largestInCluster] = [undefined, undefined];
-    for (const [key, allowance, largest] of grants) {
+      [group.granted, group.largestInCluster, group.isExhausted] = [undefined, undefined, false];
+    for (const [key, allowance, largest, hasRoom] of grants) {
       const limit = this.#limits.find(({ id }) => key.startsWith(id));
       if (limit === undefined) continue;
       const group = this.#group(key, limit);
-      [group.granted, group.largestInCluster] = [allowance, largest];
+      [group.granted, group.isExhausted] = [allowance, hasRoom !== true];
+      group.largestInCluster = largest?.[0] ? largest : undefined;
     }
   }
 
   /** Ends a round of counting refused series. */
   report(): GroupUse[] {
-    for (const group of this.#groups.values()) group.refusedSinceReport = 0;
-    return this.uses();
+    for (const group of this.#groups.values()) group.refusedSinceReport = undefined;
+    return [...this.#groups.values()]
+      .filter((group) => group.active + group.wanted > 0 || group.granted !== undefined)
+      .map((group) => this.#useOf(group));
   }
 
+  /** The groups as users know them: the series that a bound on churn refuses count as refused by its limit. */
   uses(): GroupUse[] {
-    return Array.from(this.#groups.values(), (group) => {
-      const { key, limit, active, wanted, largest } = group;
-      return {
-        key,
-        maxSeries: limit.maxSeries,
-        active,
-        wanted,
-        largest,
-        allowance: this.#allowanceOf(group),
-      };
-    });
+    return [...this.#groups.values()]
+      .filter(({ limit }) => limit.boundsChurnOf === undefined)
+      .map((group) => ({
+        ...this.#useOf(group),
+        wanted: Math.max(group.wanted, this.#groups.get(churnPrefix + group.key)?.wanted ?? 0),
+        headSeries: Math.max(group.inHead, group.active),
+      }));
+  }
+
+  #useOf(group: Group): GroupUse {
+    const { key, limit, active, wanted, largest } = group;
+    const use = {
+      key,
+      maxSeries: limit.maxSeries,
+      active,
+      wanted,
+      largest,
+      allowance: this.#allowanceOf(group),
+    };
+    return this.#clock.monotonicMs() - group.exhaustedAtMs > wantedMs ? use : { ...use, wasExhausted: true };
+  }
+
+  get #ofPolicy(): Limit[] {
+    return this.#limits.filter(({ boundsChurnOf }) => boundsChurnOf === undefined);
   }
 
   #allowanceOf({ key, granted, limit }: Group): number {
@@ -255,9 +245,7 @@ export class SeriesQuotas {
   }
 
   #groupOf(limit: Limit, labels: Labels): Group {
-    let key = limit.id;
-    for (const name of limit.per) key += `\0${labels.get(name)}`;
-    return this.#group(key, limit);
+    return this.#group(groupKey(limit, labels), limit);
   }
 
   #group(key: string, limit: Limit): Group {
@@ -265,4 +253,16 @@ export class SeriesQuotas {
     this.#groups.set(key, group);
     return group;
   }
+}
+
+function applyCount(group: Group, byMetric: ReadonlyMap<string, number> | undefined, isMove: boolean): void {
+  const metrics = [...(byMetric ?? [])].sort(([, a], [, b]) => b - a);
+  const counted = metrics.reduce((sum, [, series]) => sum + series, 0);
+  group.largest = metrics.slice(0, largestMax);
+  if (isMove && group.granted !== undefined)
+    group.granted = Math.max(0, group.granted + counted - group.active);
+  // A series added during the census may be in both `counted` and `added`. Counting it twice would claim
+  // allowance from other workers, so the running count caps the result, unless shards have moved.
+  const most = counted + group.added;
+  group.active = isMove ? most : Math.max(counted, Math.min(most, group.active));
 }

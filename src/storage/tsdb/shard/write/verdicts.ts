@@ -14,6 +14,8 @@ export const SampleVerdict = {
   conflict: 5,
   /** There is no room for the sample's series, or for so many out-of-order samples. */
   limited: 6,
+  /** The same, but only until the nodes have divided a series limit. It counts as `limited`, and the sender is told to retry. */
+  deferred: 7,
 } as const;
 export type SampleVerdict = (typeof SampleVerdict)[keyof typeof SampleVerdict];
 
@@ -49,6 +51,7 @@ const countOf: readonly Count[] = [
   'tooFarInFuture',
   'conflicts',
   'limited',
+  'limited',
 ];
 
 export function emptyOutcome(): AppendOutcome {
@@ -67,4 +70,9 @@ export function emptyOutcome(): AppendOutcome {
 
 export function countVerdict(outcome: AppendOutcome, verdict: SampleVerdict): void {
   outcome[countOf[verdict] as Count]++;
+}
+
+export function deferredCount({ limited, verdicts }: AppendOutcome): number {
+  if (limited === 0 || verdicts === undefined) return 0;
+  return verdicts.reduce((count, verdict) => count + Number(verdict === SampleVerdict.deferred), 0);
 }
