@@ -59,6 +59,8 @@ export class JobTargets {
   readonly #groups = new Map<GroupMessage, readonly PlacedTarget[]>();
   /** The number of targets with each identity. */
   readonly #identities = new Map<bigint, number>();
+  /** The error message of each invalid target. */
+  readonly #errors = new Map<PlacedTarget, string>();
   #placing: Placing | undefined;
   /** Filled only as peers name targets: the targets by finest shard, and the hashes of their labels. */
   #byShard: Map<number, PlacedTarget[]> | undefined;
@@ -73,6 +75,10 @@ export class JobTargets {
     return limit > 0 && count > limit
       ? `target_limit exceeded (number of targets: ${count}, limit: ${limit})`
       : '';
+  }
+
+  get errors(): ReadonlyMap<PlacedTarget, string> {
+    return this.#errors;
   }
 
   has(identity: bigint): boolean {
@@ -209,7 +215,6 @@ export class JobTargets {
     const { config, shards, nextId } = this.#placing as Placing;
     const outcome = populateTarget(discoveredLabels({ group, index }), config, this.#relabeler);
     if (outcome.kind === 'dropped') return null;
-    if (outcome.kind === 'invalid') changes.invalid.push(outcome.error.message);
     const shard =
       outcome.kind === 'target' ? placementShard(outcome.publicLabels, finestCount(shards)) : noShard;
     const needsIdentity = config.targetLimit > 0 || config.honorLabels;
@@ -218,10 +223,16 @@ export class JobTargets {
       this.#count(before, -1);
       before.identity = identity;
       this.#count(before, 1);
-      return before;
     }
-    const target = { id: nextId(), shard, finestShard: shard, identity, group, index };
-    changes.added.push(target);
+    const target =
+      before?.finestShard === shard
+        ? before
+        : { id: nextId(), shard, finestShard: shard, identity, group, index };
+    if (target !== before) changes.added.push(target);
+    if (outcome.kind === 'invalid') {
+      changes.invalid.push(outcome.error.message);
+      this.#errors.set(target, outcome.error.message);
+    }
     return target;
   }
 
@@ -245,6 +256,7 @@ export class JobTargets {
     for (const target of added) this.#renumber(target);
     for (const target of added) this.#count(target, 1);
     for (const target of removed) this.#count(target, -1);
+    for (const target of removed) this.#errors.delete(target);
   }
 
   #count({ identity }: PlacedTarget, step: number): void {

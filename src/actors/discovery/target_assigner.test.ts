@@ -202,6 +202,11 @@ test('dropped targets are listed up to keep_dropped_targets, and invalid ones ar
     { scrapePool: 'j', omitted: 2 },
   ]);
   assert.match(await world.registry.metrics(), /^prometheus_target_sync_failed_total{scrape_job="j"} 1$/m);
+  assert.deepEqual(
+    world.assigner.invalidTargets().map(({ error }) => error),
+    ['"a/b" is not a valid hostname'],
+  );
+  assert.match(await world.registry.metrics(), /targets_invalid/);
   world.assigner.configure([]);
-  assert.doesNotMatch(await world.registry.metrics(), /scrape_job="j"/);
+  assert.doesNotMatch(await world.registry.metrics(), /scrape_job="j"|targets_invalid/);
 });

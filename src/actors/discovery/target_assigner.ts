@@ -4,13 +4,19 @@
  */
 
 import type { ShardTable } from '../../cluster/index.ts';
-import { createSyncMetrics, type ScrapeConfig, type SyncMetrics } from '../../collect/scrape/settings.ts';
+import {
+  createSyncMetrics,
+  populateDiscoveredLabels,
+  type ScrapeConfig,
+  type SyncMetrics,
+} from '../../collect/scrape/settings.ts';
 import {
   beginShrinking,
   type Clock,
   errorText,
   type Logger,
   Pace,
+  Problems,
   type Registry,
 } from '../../lib/base/index.ts';
 import type { LabelsFlat } from '../../lib/model/index.ts';
@@ -49,6 +55,7 @@ interface Job {
 
 /** The control thread allocates too little to ever collect the garbage of so many removed targets. */
 const collectedTargetsMin = 20_000;
+const invalidListedMax = 100;
 const neverAborted = new AbortController().signal;
 
 export class TargetAssigner {
@@ -88,6 +95,7 @@ export class TargetAssigner {
       this.#jobs.delete(name);
       this.#outdated.delete(job);
       for (const feed of this.#feeds) feed.forget(name);
+      Problems.of(this.#deps.registry).clear('targets_invalid', name);
       const { poolSyncs, targetsFailed, syncLength } = this.#metrics;
       for (const metric of [poolSyncs, targetsFailed, syncLength]) metric.remove({ scrape_job: name });
     }
@@ -179,6 +187,17 @@ export class TargetAssigner {
     return items;
   }
 
+  /** The first invalid targets of each job, in the shape of /api/v1/targets. */
+  invalidTargets(): { scrapePool: string; discoveredLabels: object; error: string }[] {
+    return [...this.#jobs.values()].flatMap(({ name: scrapePool, config, targets }) =>
+      Array.from(Iterator.from(targets.errors).take(invalidListedMax), ([target, error]) => ({
+        discoveredLabels: populateDiscoveredLabels(discoveredLabels(target), config).toRecord(),
+        scrapePool,
+        error,
+      })),
+    );
+  }
+
   #isScrapedHere({ shard, group }: PlacedTarget): boolean {
     return group.isLocal === true || this.#owned[shard] === true;
   }
@@ -223,6 +242,7 @@ export class TargetAssigner {
         for (; !step.done; step = steps.next()) if (pace.due) await pace.pause();
         if (this.#jobs.get(job.name) !== job) continue;
         this.#send(job, step.value, found.isComplete);
+        this.#reportInvalid(job);
         this.#count(job, step.value, clock.monotonicMs() - startMs);
       }
     } finally {
@@ -239,6 +259,20 @@ export class TargetAssigner {
     if (removed.length > collectedTargetsMin) this.#deps.clock.after(0, beginShrinking);
     job.refusal = targets.refusal;
     job.isComplete = isComplete;
+  }
+
+  #reportInvalid({ name, targets: { errors } }: Job): void {
+    const problems = Problems.of(this.#deps.registry);
+    problems.clear('targets_invalid', name);
+    if (errors.size === 0) return;
+    // Every node chooses the same example, so that the status lists the problem once.
+    const example = Iterator.from(errors.values()).reduce((a, b) => (b < a ? b : a));
+    const what =
+      errors.size === 1
+        ? 'target, which is not scraped'
+        : 'targets, which are not scraped. One of the errors';
+    const message = `Job "${name}" has ${errors.size} invalid ${what}: ${example}`;
+    problems.report({ code: 'targets_invalid', severity: 'warning', message }, name);
   }
 
   #count({ name: job, refusal }: Job, { invalid }: TargetChanges, tookMs: number): void {

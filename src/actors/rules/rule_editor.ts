@@ -56,7 +56,8 @@ const ruleNames = (group: GroupDefinition | undefined): string[] =>
 interface GroupChange {
   readonly group: string;
   readonly deleted: readonly string[];
-  readonly onlyDeletes: boolean;
+  /** The names of the new and the changed rules. */
+  readonly saved: readonly string[];
 }
 
 function changeOf(before: GroupDefinition | undefined, after: GroupDefinition): GroupChange {
@@ -64,8 +65,11 @@ function changeOf(before: GroupDefinition | undefined, after: GroupDefinition): 
   // Several rules may share a name.
   for (const name of ruleNames(after)) if (deleted.includes(name)) deleted.splice(deleted.indexOf(name), 1);
   const known = new Set(before?.rules.map((rule) => JSON.stringify(rule)));
-  const isRestUnchanged = after.rules.every((rule) => known.has(JSON.stringify(rule)));
-  return { group: after.name, deleted, onlyDeletes: deleted.length > 0 && isRestUnchanged };
+  const saved = ruleNames({
+    ...after,
+    rules: after.rules.filter((rule) => !known.has(JSON.stringify(rule))),
+  });
+  return { group: after.name, deleted, saved };
 }
 
 /** `prod/slo.yml` and `staging/slo.yml` get the same namespace by default. */

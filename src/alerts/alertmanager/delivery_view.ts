@@ -1,6 +1,7 @@
 /** `GET /api/v2/alerts/delivery`: for each active alert and each integration on its routes, why it has or has not paged. */
 import type { AggregationGroup } from './aggregation_group.ts';
 import type { Dispatcher } from './dispatcher.ts';
+import type { Muting } from './muting.ts';
 import type { IntegrationStatus } from './receivers.ts';
 import { type AlertFilter, alertsView, type GettableAlert } from './views.ts';
 
@@ -37,13 +38,18 @@ export interface AlertDeliveryView extends Pick<GettableAlert, 'fingerprint' | '
 
 const isoTime = (timeMs: number): string => new Date(timeMs).toISOString();
 
-function suppression({ status }: GettableAlert, mutedBy: readonly string[]): Explanation | undefined {
+function suppression(
+  status: GettableAlert['status'],
+  mutedBy: readonly string[],
+  muting: Muting,
+): Explanation | undefined {
   const { silencedBy, inhibitedBy, acknowledgedBy } = status;
   const causes = { silencedBy, inhibitedBy, mutedBy };
   if (acknowledgedBy !== undefined && silencedBy.length === 1)
     return { state: 'silenced', message: `Acknowledged by ${acknowledgedBy} until it resolves`, ...causes };
-  if (silencedBy.length > 0)
-    return { state: 'silenced', message: `Silenced by ${silencedBy.join(', ')}`, ...causes };
+  const authors = [...new Set(silencedBy.map((id) => muting.authorOf(id)))];
+  if (authors.length > 0)
+    return { state: 'silenced', message: `Silenced by ${authors.join(', ')}`, ...causes };
   if (inhibitedBy.length > 0)
     return { state: 'inhibited', message: `Inhibited by alert ${inhibitedBy.join(', ')}`, ...causes };
   if (mutedBy.length > 0)
@@ -81,10 +87,9 @@ function deliveriesOf(
   alert: GettableAlert,
   group: AggregationGroup,
   statuses: readonly IntegrationStatus[],
-  mutedBy: readonly string[],
+  suppressed: Explanation | undefined,
 ): Delivery[] {
   const target = { receiver: group.route.options.receiver, groupKey: group.key };
-  const suppressed = suppression(alert, mutedBy);
   if (statuses.length === 0) {
     return [
       {
@@ -121,7 +126,9 @@ export function deliveryView(
       const labels = group.alerts.get(alert.fingerprint)?.labels;
       const source = team && labels && dispatcher.muting.inhibitor.inhibitedBy(labels, nowMs, team.id);
       const status = source ? { ...alert.status, inhibitedBy: [source] } : alert.status;
-      deliveries.push(...deliveriesOf({ ...alert, status }, group, statuses, mutedBy));
+      deliveries.push(
+        ...deliveriesOf(alert, group, statuses, suppression(status, mutedBy, dispatcher.muting)),
+      );
     }
   }
   return [...views.values()].map(({ alert: { fingerprint, labels }, deliveries }) => ({

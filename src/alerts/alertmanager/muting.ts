@@ -19,6 +19,9 @@ export class Muting {
   readonly inhibitor: Inhibitor;
   acknowledgements: Acknowledgements = new Acknowledgements([]);
   #silencer = new Silencer([]);
+  #silences: readonly Silence[] = [];
+  /** By silence ID. It is built on first use, since only the view of deliveries needs it. */
+  #authors: ReadonlyMap<string, string> | undefined;
   readonly #intervals: ReadonlyMap<string, NamedTimeInterval>;
   readonly #onFault: OnFault;
 
@@ -30,6 +33,8 @@ export class Muting {
   }
 
   setSilences(silences: readonly Silence[]): void {
+    this.#silences = silences;
+    this.#authors = undefined;
     this.#silencer = new Silencer(
       silences.filter(({ acknowledges }) => acknowledges === undefined),
       this.#onFault,
@@ -44,6 +49,12 @@ export class Muting {
 
   silencedBy(labels: Labels, nowMs: number): string[] {
     return this.#silencer.silencedBy(labels, nowMs);
+  }
+
+  /** A silence without an author is named by its ID. */
+  authorOf(id: string): string {
+    this.#authors ??= new Map(this.#silences.map((silence) => [silence.id, silence.createdBy]));
+    return this.#authors.get(id) || id;
   }
 
   /** Undefined if the interval cannot be evaluated. */

@@ -366,6 +366,11 @@ export const problemKinds = {
     remedy:
       'List these targets with http_sd_configs, file_sd_configs or another supported mechanism, and remove the section.',
   },
+  targets_invalid: {
+    title: 'Invalid targets',
+    remedy:
+      "Correct the job's relabel_configs, or let them drop these targets. The Discovery page lists each with its error.",
+  },
   discovery_failed: {
     title: 'Service discovery failing',
     remedy:

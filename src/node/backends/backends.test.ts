@@ -100,7 +100,10 @@ function prometheus(results: object[], warnings: string[] = []): NodeBackend {
   const parts = {
     calls: { all: async () => ({ results, warnings }) },
     queries: { lookup: () => Promise.reject(new Error('no memory')) },
-    targets: { droppedTargets: async () => [{ scrapePool: 'p' }, { scrapePool: 'p' }] },
+    targets: {
+      invalidTargets: () => [],
+      droppedTargets: async () => [{ scrapePool: 'p' }, { scrapePool: 'p' }],
+    },
     cluster: { nodeId: 'n', members: { get: () => undefined } },
     externalUrl: 'http://me.example:9090',
     rules: { withLocalPaths: (groups: unknown) => groups },

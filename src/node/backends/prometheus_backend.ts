@@ -200,7 +200,9 @@ export class NodeBackend implements PrometheusBackend {
       droppedTargetCounts[pool] = (droppedTargetCounts[pool] ?? 0) + (omitted ?? 1);
     }
     const droppedTargets = dropped.filter((item) => item.omitted === undefined && inPool(item));
-    return respond({ activeTargets, droppedTargets, droppedTargetCounts });
+    const invalidTargets = targets.invalidTargets().filter(inPool);
+    const listed = { activeTargets, droppedTargets, droppedTargetCounts };
+    return respond(invalidTargets.length > 0 ? { ...listed, invalidTargets } : listed);
   }
 
   #globalUrl({ scrapeUrl, node }: ActiveTarget): string {

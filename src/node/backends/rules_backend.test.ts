@@ -192,7 +192,7 @@ test('groups are created, read and deleted as the clients of Mimir expect, and c
   );
   assert.match(await api.send('root DELETE /alloy%2Fshop'), /^404/);
   assert.deepEqual(api.audited, [
-    'root save_rule_group namespace=alloy/shop group=a/b done',
+    'root save_rule_group namespace=alloy/shop group=a/b saved=Down done',
     'oncall delete_rule_groups namespace=alloy/shop denied',
     'root delete_rule_groups namespace=alloy/shop group=a/b deleted=Down done',
     'root delete_rule_groups namespace=alloy/shop failed',
@@ -663,15 +663,15 @@ test('of two conditional changes to one version of a group, the second gets 412'
   assert.deepEqual(await statuses(save(7, second)), ['412']);
 });
 
-test('the audit log names the rules that a change deletes', async (context) => {
+test('the audit log names the rules that a change saves and deletes', async (context) => {
   const api = await new Api().start(context);
   for (const names of ['ABBC', 'ABC', 'AD'])
     await api.send('shop POST /n', group('g', { rules: [...names].map((alert) => ({ alert, expr: 'up' })) }));
   await api.send('shop DELETE /n');
   assert.deepEqual(api.audited, [
-    'shop save_rule_group namespace=n group=g done',
+    'shop save_rule_group namespace=n group=g saved=A,B,B,C done',
     'shop delete_rules namespace=n group=g deleted=B done',
-    'shop save_rule_group namespace=n group=g deleted=B,C done',
+    'shop save_rule_group namespace=n group=g deleted=B,C saved=D done',
     'shop delete_rule_groups namespace=n deleted=A,D done',
   ]);
 });

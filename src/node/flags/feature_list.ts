@@ -58,6 +58,7 @@ export function featureList(flags: NodeFlags): FeatureList {
   return {
     api: {
       admin: flags.webEnableAdminApi,
+      alertmanager: flags.alertmanagerConfigFile !== '',
       dashboards_api: flags.webEnableDashboardsApi,
       lifecycle: flags.webEnableLifecycle,
       ...all(['metadata_default_time_range', 'query_cost'], false),

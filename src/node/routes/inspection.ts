@@ -5,10 +5,18 @@ import { activityCall, mergeQueryActivity } from '../../actors/index.ts';
 import { errorText, Registry } from '../../lib/base/index.ts';
 import type { ControlCall, WorkerCall } from '../../lib/calls/index.ts';
 import { AnchoredRegex } from '../../lib/model/index.ts';
-import { ApiError, needs, Params, parseLabelsParam, sendData, sendResponse } from '../../server/api/index.ts';
+import {
+  ApiError,
+  clientSignal,
+  needs,
+  Params,
+  parseLabelsParam,
+  sendData,
+  sendResponse,
+} from '../../server/api/index.ts';
 import { usageCall } from '../../services/status/index.ts';
 import { mergeUses, sendersCall } from '../../storage/ingest/index.ts';
-import { blockTotalsCall } from '../../storage/shards/index.ts';
+import { blockTotalsCall, retentionCall } from '../../storage/shards/index.ts';
 import { relabelSteps, scrapePoolYaml } from '../backends/scrape_pool_views.ts';
 import { selfMetrics } from '../backends/self_metrics.ts';
 import { tsdbBlocks } from '../backends/tsdb_blocks.ts';
@@ -30,6 +38,14 @@ function namePattern(request: FastifyRequest): AnchoredRegex {
   }
 }
 
+/** The present if nothing is stored. Null if a node does not respond, or if remote storage may have older samples. */
+async function oldestSampleMs(node: NodeApi, signal: AbortSignal): Promise<number | null> {
+  if (node.config().prometheus.remoteRead.length > 0) return null;
+  const { results, warnings } = await started(node).calls.all(retentionCall, undefined, { signal });
+  const times = results.flatMap(({ oldestMs }) => oldestMs.map(([, timeMs]) => timeMs));
+  return warnings.length > 0 ? null : Math.min(Math.floor(node.clock.nowMs()), ...times);
+}
+
 export function inspectionRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/targets/relabel_steps', needs.fullViewer, (request, reply) => {
     const [pool, labels] = [required(request, 'scrapePool'), parseLabelsParam(required(request, 'labels'))];
@@ -43,6 +59,9 @@ export function inspectionRoutes(app: FastifyInstance, node: NodeApi): void {
     const summed = Registry.aggregate(await threadMetrics(node.registry, node.workers, node.log));
     return sendData(reply, await selfMetrics(summed, (name) => pattern.test(name)));
   });
+  app.get('/status/oldest_sample', needs.viewer, async (request, reply) =>
+    sendData(reply, { timeMs: await oldestSampleMs(node, clientSignal(request, reply)) }),
+  );
   const gather = <Result>(
     url: string,
     call: WorkerCall<void, Result> | ControlCall<void, Result>,

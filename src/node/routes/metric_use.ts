@@ -56,10 +56,13 @@ function patternOf(params: Params): AnchoredRegex {
 
 export function metricUseRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/status/metric_uses', needs.viewer, async (request, reply) => {
-    const metric = Params.of(request).text('metric');
+    const [metric, label] = ['metric', 'label'].map((name) => Params.of(request).text(name));
     if (metric === undefined) throw badParam('metric', 'a metric name is required');
     const pace = new Pace(node.clock, clientSignal(request, reply));
-    await sendResponse(reply, replyOf(await usesOfMetric(node, metric, permitOf(request).scope, pace), []));
+    await sendResponse(
+      reply,
+      replyOf(await usesOfMetric(node, { metric, label }, permitOf(request).scope, pace), []),
+    );
   });
   app.get('/status/metric_names_stats', needs.fullViewer, async (request, reply) => {
     const params = Params.of(request);

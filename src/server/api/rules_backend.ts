@@ -13,7 +13,7 @@ export interface RulesBackend {
     path: RulePath,
   ): Promise<readonly { readonly namespace: string; readonly document: object; readonly version?: string }[]>;
   /**
-   * Resolves with the names of the group and of the rules that it lost.
+   * Resolves with the names of the group, of the rules that it lost, and of the new and changed ones.
    * Rejects with ConfigError for an invalid group, with CodedError `forbidden` for
    * another's, and with `precondition_failed` unless its version is `expected`, which is empty for a new group.
    */
@@ -25,7 +25,7 @@ export interface RulesBackend {
   ): Promise<{
     readonly group: string;
     readonly deleted: readonly string[];
-    readonly onlyDeletes: boolean;
+    readonly saved: readonly string[];
     readonly warning?: string | undefined;
   }>;
   /** Resolves with the names of the deleted groups' rules. */

@@ -16,13 +16,22 @@ export function filterParameter({ key, operator, value, values }: Fields): strin
     .join('|');
 }
 
-/** The PromQL matcher for a filter's parameter. An operator that PromQL lacks is kept, so that the query fails. */
-export function filterMatcher(parameter: string): string {
-  // A comma starts a part's display text, and `#` the filter's origin.
-  const [key = '', operator = '', ...values] = parameter
+/** A comma starts a part's display text, and `#` the filter's origin. */
+const partsOf = (parameter: string): string[] =>
+  parameter
     .replace(/#.*/s, '')
     .split('|')
     .map((part) => unescaped(part.replace(/,.*/s, '')));
+
+/** The inverse of `filterParameter`. */
+export function filterOf(parameter: string): Fields {
+  const [key, operator = '', ...values] = partsOf(parameter);
+  return { key, operator, value: values[0], ...(operator.endsWith('|') && { values }) };
+}
+
+/** The PromQL matcher for a filter's parameter. An operator that PromQL lacks is kept, so that the query fails. */
+export function filterMatcher(parameter: string): string {
+  const [key = '', operator = '', ...values] = partsOf(parameter);
   const name = /^[a-z_]\w*$/i.test(key) ? key : JSON.stringify(key);
   if (operator !== '=|' && operator !== '!=|') return name + operator + JSON.stringify(values[0] ?? '');
   return `${name}${operator[0]}~${JSON.stringify(values.map(quoteMeta).join('|'))}`;

@@ -1,4 +1,5 @@
 export { filterParameter } from './ad_hoc.ts';
+export { withDefaults } from './defaults.ts';
 export { interpolate, layered, rawValue, referencesIn, type Value, type Values } from './interpolate.ts';
 export { builtIns, intervalMs, type Period, roundStepMs } from './intervals.ts';
 export { at, type Fields, fieldsOf, listOf, numberOf, regexOf, textOf, textsOf } from './json.ts';

@@ -74,6 +74,7 @@ function enter(outer: Section, given: Fields, variables: Fields[]): Section {
     const { name, label } = variable;
     variables.push({
       ...renamed(variable, names),
+      original: variable['original'],
       name: names.get(textOf(name)),
       label: label || name,
       sectionRepeats: repeats,
@@ -129,6 +130,8 @@ function classicVariable(variable: Fields): Fields {
   const sorts = ['alphabetical', 'numerical', 'alphabeticalCaseInsensitive', 'natural'];
   return {
     ...spec(variable),
+    // A change of the variable's defaults is written to this object.
+    original: spec(variable),
     type: textOf(variable['kind'])
       .replace(/Variable$/, '')
       .toLowerCase()

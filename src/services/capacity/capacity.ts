@@ -122,7 +122,13 @@ export class Capacity {
     const { scarcest, series, moreSeries, nodesNeeded, nodeLoss, diskForecast, oversizedShards } = assessment;
     const absent = this.#active().flatMap(({ id }) => (now.ids.includes(id) ? [] : id));
     return {
-      ...verdictTexts(now, assessment, ofZone, absent),
+      ...verdictTexts(
+        now,
+        assessment,
+        ofZone,
+        absent,
+        now.ids.filter((id) => !this.#isUp(id)),
+      ),
       ...{ scarcest, series, moreSeries, nodesNeeded, diskForecast, oversizedShards },
       nodeLoss: nodeLoss.outcome,
       zoneLoss: ofZone?.outcome ?? null,

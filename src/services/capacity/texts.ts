@@ -51,12 +51,13 @@ export function capacityProblems(
   ];
 }
 
-/** `absent` are the active members that the scenario leaves out. */
+/** `absent` are the active members that the scenario leaves out, and `down` those that it counts although they are down. */
 export function verdictTexts(
   scenario: Scenario,
   assessment: Assessment,
   zoneLoss: Loss | undefined,
   absent: readonly string[],
+  down: readonly string[] = [],
 ): Pick<CapacityView, 'state' | 'summary' | 'details'> {
   const {
     scarcest,
@@ -91,9 +92,13 @@ export function verdictTexts(
     lacking > 0
       ? `Add ${count(lacking, 'node')}, or more ${names[neededFor]}`
       : 'No more nodes are needed for this load';
+  const premise =
+    down.length === 0
+      ? ''
+      : `These figures assume that ${down.join(', ')} ${down.length === 1 ? 'returns' : 'return'}. `;
   return {
     state: lacking > 0 || oversizedShards.length > 0 ? 'warning' : 'ok',
-    summary: `${advice}: the cluster has ${count(ids.length, 'node')} and needs ${nodesNeeded}`,
+    summary: `${premise}${advice}: the cluster has ${count(ids.length, 'node')} and needs ${nodesNeeded}`,
     details: details.filter((text) => text !== false),
   };
 }

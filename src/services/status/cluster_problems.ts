@@ -37,13 +37,23 @@ export interface ClusterProblem extends Problem {
 /** A node that stopped cleanly counts as down after this time, which is longer than a restart. */
 const stoppedMsMax = 3 * 60_000;
 
+const absenceCodes: readonly Problem['code'][] = ['node_down', 'node_stopped', 'node_maintenance'];
+/** With one of these, some data is unreachable, or this node's shard table may be out of date. */
+const incompleteCodes: readonly Problem['code'][] = [
+  'data_unavailable',
+  'no_quorum',
+  'no_leader',
+  'node_demoted',
+  'awaiting_bootstrap',
+];
+
 const isUp = ({ state }: ClusterMemberView): boolean => state === 'alive' || state === 'suspect';
 const shardCount = (count: number): string => `${count} ${count === 1 ? 'shard' : 'shards'}`;
 
 export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
   const { view, unseen = [] } = facts;
   const up = new Set(view.members.filter(isUp).map(({ id }) => id));
-  return [
+  const problems = [
     ...leadership(facts, up),
     ...(facts.sick ?? []).flatMap((record) => healthProblem(record) ?? []),
     ...unavailableData(facts, up),
@@ -57,6 +67,12 @@ export function clusterProblems(facts: ClusterFacts): ClusterProblem[] {
     ...underReplicated(view, up),
     ...tooFewShards(facts),
   ];
+  if (problems.some(({ code }) => incompleteCodes.includes(code))) return problems;
+  return problems.map((one) =>
+    absenceCodes.includes(one.code)
+      ? { ...one, message: `${one.message}. Query results stay complete` }
+      : one,
+  );
 }
 
 function leadership(facts: ClusterFacts, up: ReadonlySet<string>): Problem[] {

@@ -112,6 +112,15 @@ test('data is unavailable whenever queries would be incomplete', () => {
   assert.deepEqual(found({ ...withC({ role: 'witness' }), shards: [alone] }), [unavailable]);
 });
 
+test('the problem of a node that is down names it in the remedy, and says whether results are complete', () => {
+  const down = (changes: Partial<ClusterLayout>) =>
+    verdict({ ...withC({ state: 'dead' }), ...changes }).problems.find(({ code }) => code === 'node_down');
+  assert.match(down({})?.remedy ?? '', /"torchring cluster forget c"/);
+  assert.match(down({})?.reason ?? '', /^c is down: .*\. Query results stay complete$/);
+  for (const changes of [{ shards: [{ ...shard, holders: ['a', 'c'] }] }, { frozen: true }])
+    assert.doesNotMatch(down(changes)?.reason ?? 'complete', /complete/);
+});
+
 test('a replica that is not in sync is a warning, unless the one that it replaces still is', () => {
   assert.deepEqual(found({ shards: [{ ...shard, inSync: ['a'] }] }), ['warning shards_under_replicated']);
   assert.deepEqual(found({ shards: [{ ...shard, replicas: ['a', 'c'] }] }), []);

@@ -65,5 +65,8 @@ function explained(
   const kind = Object.hasOwn(problemKinds, code)
     ? problemKinds[code]
     : { title: code, remedy: 'Run "torchring cluster status" against the node that reports it.' };
-  return { code, severity, scope, nodes, title: kind.title, reason: message, remedy: kind.remedy };
+  const [only, ...others] = nodes;
+  const remedy =
+    only === undefined || others.length > 0 ? kind.remedy : kind.remedy.replace(/\bNODE\b/g, () => only);
+  return { code, severity, scope, nodes, title: kind.title, reason: message, remedy };
 }

@@ -77,11 +77,32 @@ export function takeoverView(state: TakeoverState | undefined, around: Surroundi
   }
   const lacks = around.lacksHistory && !hasHistory(state);
   const phase = lacks ? 'incomplete' : isFollowing ? 'following' : 'done';
+  const summary = activeSummary(view, phase, around.isShadow, skipped !== '' || !hasHistory(state));
   return {
     ...view,
     phase,
-    summary: activeSummary(view, phase, around.isShadow, skipped !== '' || !hasHistory(state)) + skipped,
+    summary: [summary, ...(phase === 'done' ? importedTexts(state) : [])].join('. ') + skipped,
   };
+}
+
+/** Says what a takeover that has ended has imported, and up to when. */
+function importedTexts({ sources, directories }: TakeoverState): string[] {
+  const ofServers = sources
+    .filter(({ seenMs }) => seenMs !== undefined)
+    .map(({ url, missing, followedMs, checkedMs = followedMs }) => {
+      if (missing !== undefined && missing.maxMs >= followedMs)
+        return `The history of ${url} is not imported`;
+      const from = missing === undefined ? '' : ` from ${isoTime(missing.maxMs)}`;
+      const late =
+        checkedMs < followedMs ? `, except for any that arrived late after ${isoTime(checkedMs)}` : '';
+      return `The samples of ${url} are imported${from} up to ${isoTime(followedMs)}${late}`;
+    });
+  const ofDirectories = Object.entries(directories).map(
+    ([node, modifiedMs]) =>
+      `Prometheus' files on ${node}, last written at ${isoTime(modifiedMs)}, are imported`,
+  );
+  const all = [...ofServers, ...ofDirectories];
+  return all.length > 0 ? all : ['Nothing was imported'];
 }
 
 type Facts = Omit<TakeoverView, 'phase' | 'summary'>;

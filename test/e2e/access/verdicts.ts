@@ -109,7 +109,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ...each(
     common,
     'GET /api/v1/',
-    'features openapi.yaml notifications notifications/live cluster/gaps status/buildinfo status/runtimeinfo status/walreplay',
+    'features openapi.yaml notifications notifications/live cluster/gaps status/buildinfo status/oldest_sample status/runtimeinfo status/walreplay',
   ),
   ...each(common, 'GET /', 'version alertmanager/api/v2/status'),
 

@@ -151,7 +151,7 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await press('Add a query to this panel');
     await page.getByLabel('PromQL expression').nth(1).fill('max(node_disk_used_ratio)');
     await press('Run');
-    await see('__query__="2"');
+    await see('B: {}');
     await see(/^40%$/);
   });
 
@@ -335,7 +335,10 @@ describe('the web UI of a cluster', { skip: withoutBrowser }, () => {
     await demo.nodes[2]?.kill();
     await see('node-3 is down');
     await page.locator('.use-legend').getByText('node-3 left').waitFor();
-    await see('torchring cluster forget NODE');
+    await see('torchring cluster forget node-3');
+    await see(/node-3 is down.*Query results stay complete/);
+    await see('These figures assume that node-3 returns');
+    assert.equal(await page.locator('.capacity').getByText('ok', { exact: true }).count(), 0);
     await see('under-replicated');
     await see(/^Owned shards0$/, card);
     await page

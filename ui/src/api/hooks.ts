@@ -63,10 +63,13 @@ export const useFlags = () =>
 export const useCluster = (refreshMs = 10_000) =>
   useApi<Cluster>('cluster', {}, { refreshMs, enabled: useMay('unrestricted') });
 
-/** Whether the built-in Alertmanager is configured; undefined until the flags have loaded. */
+type Feature = 'alertmanager' | 'dashboards_api' | 'rules_api' | 'team_routing';
+
+/** Unlike the flags, these are open to every user. */
+export const useFeatures = () => useApi<{ api?: Partial<Record<Feature, boolean>> }>('features');
+
+/** Whether the built-in Alertmanager is configured; undefined until the features have loaded. */
 export function useHasAlertmanager(): boolean | undefined {
-  const { data, isFetched } = useFlags();
-  const mayReadFlags = useMay('unrestricted');
-  if (data) return data.data['alertmanager.config.file'] !== '';
-  return isAlertmanagerOnly || isFetched || !mayReadFlags ? true : undefined;
+  const { data, isFetched } = useFeatures();
+  return isAlertmanagerOnly || isFetched ? data?.data.api?.alertmanager !== false : undefined;
 }

@@ -40,3 +40,6 @@ export function allows({ roles, restrictions }: Session, need: Need | undefined)
 }
 
 export const useMay = (need: Need) => allows(useSession(), need);
+
+/** The verb of a button that opens an editor. A user who may not save can only preview a rule and copy its YAML. */
+export const useRuleVerb = (verb: string) => (useMay('editor') ? verb : 'Preview');

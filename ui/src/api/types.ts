@@ -8,6 +8,8 @@ export interface Histogram {
 }
 
 export interface Series {
+  /** The UI adds the name of the query where a panel has several. */
+  query?: string;
   metric: Labels;
   value?: [number, string];
   values?: [number, string][];
@@ -37,6 +39,8 @@ export interface DiscoveredTarget {
   discoveredLabels: Labels;
   /** Absent when relabeling dropped the target. */
   labels?: Labels;
+  /** Says why a target that relabeling kept cannot be scraped. */
+  error?: string;
 }
 
 export interface Target extends DiscoveredTarget {
@@ -56,6 +60,7 @@ export interface Target extends DiscoveredTarget {
 export interface Targets {
   activeTargets: Target[];
   droppedTargets: DiscoveredTarget[];
+  invalidTargets?: DiscoveredTarget[];
   /** For every scrape pool, including the targets beyond `keep_dropped_targets`. */
   droppedTargetCounts: Record<string, number> | null;
 }

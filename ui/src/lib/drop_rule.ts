@@ -1,11 +1,27 @@
 import { quoteMeta } from '../../../src/lib/model/browser.ts';
-import { quoteName } from './matchers.ts';
+import type { Matcher } from '../api/types.ts';
+import { equals, quoteName } from './matchers.ts';
 
-/** The YAML of a relabeling list that drops the series with all of these labels. */
-export function dropRule(field: string, labels: { name: string; value: string }[]): string {
-  const names = labels.map(({ name }) => quoteName(name)).join(', ');
-  const regex = labels.map(({ value }) => quoteMeta(value)).join(';');
-  return `${field}:\n  - source_labels: [${names}]\n    regex: ${JSON.stringify(regex)}\n    action: drop`;
+export const isEquality = ({ isEqual, isRegex }: Matcher) => isEqual && !isRegex;
+
+/** Whether the matcher only requires that a series has the label. */
+export const isPresence = ({ value, isEqual, isRegex }: Matcher) =>
+  isRegex ? isEqual && value === '.+' : !isEqual && value === '';
+
+/** The YAML of a relabeling list that drops the matching series. Each matcher must be an equality or a presence. */
+export function dropRule(field: string, matchers: Matcher[]): string {
+  const [fixed, present] = [matchers.filter(isEquality), matchers.filter(isPresence)];
+  const names = [...fixed, ...present].map(({ name }) => quoteName(name)).join(', ');
+  // A semicolon in one free value would pass for a second value.
+  const separator = present.length > 1 ? '\x1f' : ';';
+  const regex = [...fixed.map(({ value }) => quoteMeta(value)), ...present.map(() => '.+')].join(separator);
+  return [
+    `${field}:`,
+    `  - source_labels: [${names}]`,
+    ...(separator === ';' ? [] : [`    separator: ${JSON.stringify(separator)}`]),
+    `    regex: ${JSON.stringify(regex)}`,
+    '    action: drop',
+  ].join('\n');
 }
 
 /** The `metric_relabel_configs` entry for the metric that a refusal of new series names; undefined for other errors. */
@@ -14,5 +30,5 @@ export function dropRuleFor(error: string): string | undefined {
     /^new series refused [^:]*: (?:job "(?:[^"\\]|\\.)*".*?, led by |a sender .*?, led by )?metric ("(?:[^"\\]|\\.)*")/.exec(
       error,
     )?.[1];
-  return quoted && dropRule('metric_relabel_configs', [{ name: '__name__', value: JSON.parse(quoted) }]);
+  return quoted && dropRule('metric_relabel_configs', [equals('__name__', JSON.parse(quoted))]);
 }

@@ -72,6 +72,8 @@ export function formatInUnit(value: number, unit: string, digits = 4): string {
   return formatValue(value, digits) + (unitSymbols[unit] ?? '');
 }
 
-/** `left` is the share of an error budget that remains. */
+/** `left` is the share of an error budget that remains. Any error overspends the empty budget of 100% infinitely. */
 export const formatBudget = (left: number) =>
-  `${formatInUnit(Math.abs(left), 'ratio', 3)} ${left < 0 ? 'overspent' : 'left'}`;
+  left === -Infinity
+    ? 'overspent'
+    : `${formatInUnit(Math.abs(left), 'ratio', 3)} ${left < 0 ? 'overspent' : 'left'}`;

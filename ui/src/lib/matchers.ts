@@ -113,9 +113,11 @@ export function withMatcher(filter: string, name: string, value: string): string
   return isPresent ? filter : `${filter} ${matcher}`.trim();
 }
 
-/** The series of `match`, or without it those that have `label`. Undefined if that is no selector. */
+/** The series of `match` that have `label`; either may be empty. Undefined if that is no selector. */
 export function selectorOf(match: string, label: string): string | undefined {
-  const { matchers, words } = parseFilter(match || (label && `${quoteName(label)}!=""`));
+  const { matchers, words } = parseFilter(match);
+  if (label && matchers.every(({ name }) => name !== label))
+    matchers.push({ ...equals(label, ''), isEqual: false });
   const isMetricName = (word: Word) => (word.isQuoted ? word.text !== '' : /^[\w:.]+$/.test(word.text));
   if (words.length > 1 || !words.every(isMetricName)) return undefined;
   const all = [...words.map(({ text }) => equals('__name__', text)), ...matchers];

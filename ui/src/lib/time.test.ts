@@ -19,7 +19,7 @@ test('wall-clock times are read in the zone, on both sides of a daylight saving 
     parseTime('2025-03-30T03:30:00.250Z', 'Europe/Berlin'),
     Date.parse('2025-03-30T03:30:00.250Z'),
   );
-  for (const text of ['', 'soon', '2025-13-01', '2025-01-01 25:00'])
+  for (const text of ['', 'soon', '2025-13-01', '2025-01-01 25:00', '2027-02-31', '2027-02-29T00:00Z'])
     assert.equal(parseTime(text, 'UTC'), undefined, text);
 });
 

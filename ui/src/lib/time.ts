@@ -1,3 +1,5 @@
+import { parseRfc3339 } from '../../../src/lib/model/browser.ts';
+
 const units = Object.entries({ y: 31_536e6, w: 6_048e5, d: 864e5, h: 36e5, m: 6e4, s: 1e3, ms: 1 });
 const durationPattern = new RegExp(`^${units.map(([unit]) => `(?:(\\d+)${unit})?`).join('')}$`);
 
@@ -37,18 +39,20 @@ export function formatTime(timeMs: number, timeZone: string): string {
   return format.format(timeMs);
 }
 
-/** Reads a wall-clock time in the zone, RFC 3339, or Unix seconds. */
+/** Reads a wall-clock time in the zone, RFC 3339, or Unix seconds. A date that does not exist is refused. */
 export function parseTime(text: string, timeZone: string): number | undefined {
   if (/^\d{9,10}(\.\d+)?$/.test(text)) return Number(text) * 1000;
-  const [, date, time = '00:00', offset] =
-    /^([12]\d{3}-\d\d-\d\d)(?:[ T](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? [];
-  const wallMs = Date.parse(`${date}T${time}${offset ?? 'Z'}`);
-  if (date === undefined || Number.isNaN(wallMs)) return undefined;
-  if (offset !== undefined) return wallMs;
-  const offsetAt = (ms: number) =>
-    Date.parse(`${formatTime(ms, timeZone).replace(' ', 'T')}Z`) - Math.floor(ms / 1000) * 1000;
-  // The second pass corrects a first guess on the other side of a daylight saving change.
-  return wallMs - offsetAt(wallMs - offsetAt(wallMs));
+  const [, date, minute = '00:00', second = ':00', offset] =
+    /^([12]\d{3}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? [];
+  const wall = `${date}T${minute}${second}`;
+  if (date === undefined) return undefined;
+  // The UI's own links have an offset, so zooming also works in a browser without Temporal.
+  if (offset !== undefined) return parseRfc3339(wall + offset);
+  try {
+    return Temporal.PlainDateTime.from(wall).toZonedDateTime(timeZone).epochMilliseconds;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Browsers list these zones under names that have been out of use for years. */

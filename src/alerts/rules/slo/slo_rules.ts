@@ -96,7 +96,11 @@ export function sloGroups(slo: Slo): SloGroup[] {
     recorded(ratioPrefix + window, joined?.(window) ?? withWindow(slo.errorRatio, window), {
       sloth_window: window,
     });
-  const burnRate = (window: string): string => `${selectorOf(slo, ratioPrefix + window)} / ${budgetOf(slo)}`;
+  const burnRate = (window: string): string => {
+    const [errors, budget] = [selectorOf(slo, ratioPrefix + window), budgetOf(slo)];
+    // An objective of 100% has no budget, and without errors it burns none, where 0 / 0 would be NaN.
+    return budget === '0' ? `(${errors} > 0) / 0 or ${errors}` : `${errors} / ${budget}`;
+  };
   const burnRules = [
     ...alertWindows.map(ratio),
     recorded('slo:current_burn_rate:ratio', burnRate('5m')),

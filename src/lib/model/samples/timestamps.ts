@@ -7,6 +7,9 @@ import { DurationError } from '../errors.ts';
 import { durationMaxMs, parseDuration } from '../text/durations.ts';
 import { parseFloatText } from '../text/numbers.ts';
 import { quoteGo } from '../text/quote.ts';
+import { parseRfc3339 } from './rfc3339.ts';
+
+export { parseRfc3339 };
 
 export class TimestampError extends CodedError {
   override readonly name = 'TimestampError';
@@ -18,7 +21,6 @@ export class TimestampError extends CodedError {
 /** The largest date of JavaScript; beyond it a time means "no bound". */
 const timeMaxMs = 8_640_000_000_000_000;
 
-const rfc3339 = /^(\d{4}-\d{2}-\d{2}T\d{2}:\d{2}:\d{2})(?:[.,](\d+))?(Z|[+-]\d{2}:\d{2})$/;
 const extremes: ReadonlyMap<string, number> = new Map([
   ['-292273086-05-16T16:47:06Z', -timeMaxMs],
   ['292277025-08-18T07:12:54.999999999Z', timeMaxMs],
@@ -38,17 +40,6 @@ export function parseTimestamp(text: string): number {
   const timeMs = parseRfc3339(text.replace(/T(?=\d:)/, 'T0'));
   if (timeMs === undefined) throw new TimestampError(text);
   return timeMs;
-}
-
-/** Milliseconds of an RFC 3339 time, further digits cut off; undefined when it is none. */
-export function parseRfc3339(text: string): number | undefined {
-  const [, whole, fraction = '', zone = ''] = rfc3339.exec(text) ?? [];
-  const timeMs = whole === undefined ? Number.NaN : Date.parse(whole + zone);
-  // Date.parse lets February 30th roll over into March.
-  if (Number.isNaN(timeMs) || new Date(Date.parse(`${whole}Z`)).toISOString().slice(0, 19) !== whole) {
-    return undefined;
-  }
-  return timeMs + Number(fraction.slice(0, 3).padEnd(3, '0'));
 }
 
 const dateTime =

@@ -3,7 +3,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { AnchoredRegex, quoteGo } from '../../../lib/model/index.ts';
-import { auditNotes, needs, permitOf } from '../access.ts';
+import { needs, permitOf } from '../access.ts';
 import { queuedAs } from '../admission.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
 import { expectedVersion } from '../documents.ts';
@@ -12,6 +12,7 @@ import { badParam, Params } from '../params.ts';
 import { alertsBody, silenceBody } from './body.ts';
 import { silencesMatching, withPermit } from './permitted.ts';
 import { SchemaError, sendValue } from './respond.ts';
+import { noteSilence } from './silence_audit.ts';
 
 const trueWords: ReadonlySet<string> = new Set([
   '1',
@@ -153,8 +154,11 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     return sendValue(reply, wantedSilences(await backend(request).silences(params.all('filter')), params));
   });
   app.post('/silences', needs.responder('set_silence'), async (request, reply) => {
-    const posted = await backend(request, expectedVersion(request)).postSilence(silenceBody(request));
-    auditNotes.set(request, { subject: posted.silenceID });
+    const body = silenceBody(request);
+    noteSilence(request, body['id'], body);
+    const posted = await backend(request, expectedVersion(request)).postSilence(body);
+    // The stored silence also has its tenant's matcher.
+    noteSilence(request, posted.silenceID, await all.silence(posted.silenceID).catch(() => body));
     return sendValue(reply, posted);
   });
   app.get('/silence/:id', needs.viewer, (request, reply) =>
@@ -167,7 +171,7 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
   app.delete('/silence/:id', needs.responder('expire_silence'), (request, reply) =>
     unlessNotFound(reply, async () => {
       const id = silenceId(request);
-      auditNotes.set(request, { subject: id });
+      noteSilence(request, id, await all.silence(id).catch(() => undefined));
       await backend(request).expireSilence(id);
       return reply.send();
     }),

@@ -128,7 +128,7 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
     const { namespace = '' } = pathOf(request);
     const text = bodyText(request);
     const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
-    const { group, deleted, onlyDeletes, warning } = await backend().save(
+    const { group, deleted, saved, warning } = await backend().save(
       authorOf(request),
       namespace,
       completed ?? text,
@@ -136,8 +136,8 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
     );
     noteChange(
       request,
-      { namespace, group, deleted: deleted.join() },
-      onlyDeletes ? 'delete_rules' : undefined,
+      { namespace, group, deleted: deleted.join(), saved: saved.join() },
+      deleted.length > 0 && saved.length === 0 ? 'delete_rules' : undefined,
     );
     return accept(reply, warning);
   });

@@ -125,7 +125,7 @@ export function newDraft(expr: string, title: string, kind = 'alert'): Draft {
 }
 
 const joined = ({ value, operator, threshold }: Condition) =>
-  operator ? compared(value.trim(), operator, readThreshold(threshold).number ?? '') : value.trim();
+  operator ? compared(value.trim(), operator, readThreshold(threshold, value).number ?? '') : value.trim();
 
 /** The rule, or the errors by field. Whatever the fields do not cover is kept from `original`. */
 export function readDraft(

@@ -32,14 +32,17 @@ test('an edit preserves the fields that it does not change', () => {
 });
 
 test('a threshold with a unit is stored in seconds or bytes, unless the metric has another unit', () => {
-  const texts = ['500ms', '2GiB', '1.5 kB', '2m', '3M', '1e3', '-0.7ms', '5x', 'ms', '1constructor'];
+  const texts = ['500ms', '2GiB', '1.5 kB', '2min', '3M', '1e3', '-0.7ms', '5x', 'ms', '1constructor'];
   assert.deepEqual(
-    texts.map((text) => readThreshold(text).number),
+    texts.map((text) => readThreshold(text, 'a').number),
     ['0.5', '2147483648', '1500', '120', '3000000', '1e3', '-0.0007', undefined, undefined, undefined],
   );
   const draft = (query: string) => readDraft({ ...newDraft(query, ''), threshold: '500ms' });
   assert.equal(draft('a_seconds').rule?.expr, 'a_seconds > 0.5');
   assert.match(draft('rate(a_milliseconds_sum[5m])').errors.threshold ?? '', /is in milliseconds/);
+  assert.match(draft('a_bytes').errors.threshold ?? '', /is in bytes, not seconds/);
+  assert.match(readThreshold('2GiB', 'a_seconds').error ?? '', /is in seconds, not bytes/);
+  assert.equal(readThreshold('2kB', 'rate(a_bytes_total[5m])').number, '2000');
 });
 
 test('a recording rule keeps a comparison in its expression, and has no fields of an alert', () => {

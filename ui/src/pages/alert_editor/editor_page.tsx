@@ -6,8 +6,9 @@ import { SegmentedControl, Stack } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { useQuery } from '@tanstack/react-query';
 import { useEffect, useMemo, useState } from 'react';
-import { useApi } from '../../api/hooks.ts';
-import { useMay } from '../../api/session.ts';
+import { useFeatures } from '../../api/hooks.ts';
+import { useDefaultRange } from '../../api/oldest_sample.ts';
+import { useMay, useRuleVerb } from '../../api/session.ts';
 import { Loaded, Loading, Notice } from '../../components/feedback.tsx';
 import { PageHeader } from '../../components/layout.tsx';
 import { parseDuration } from '../../lib/time.ts';
@@ -35,7 +36,7 @@ function obstacleOf(original: Original | undefined, hasApi: boolean, isEditor: b
 
 export default function AlertEditorPage() {
   const [link] = useState(() => Object.fromEntries(new URLSearchParams(location.search)));
-  const features = useApi<{ api?: { rules_api?: boolean } }>('features');
+  const features = useFeatures();
   const hasApi = features.data?.data.api?.rules_api === true;
   const isEditor = useMay('editor');
   const query = useQuery({
@@ -45,10 +46,13 @@ export default function AlertEditorPage() {
     staleTime: Infinity,
     gcTime: 0,
   });
-  if (!features.isFetched) return <Loading />;
+  const recent = useDefaultRange('7d', Object.keys(previewRanges));
+  if (!features.isFetched || !recent) return <Loading />;
   return (
     <Loaded query={query} what="the rule">
-      {(opened) => <AlertEditor opened={opened} obstacle={obstacleOf(opened, hasApi, isEditor)} />}
+      {(opened) => (
+        <AlertEditor opened={opened} recent={recent} obstacle={obstacleOf(opened, hasApi, isEditor)} />
+      )}
     </Loaded>
   );
 }
@@ -128,13 +132,21 @@ function linkTo({ namespace, group, rule }: Original) {
   });
 }
 
-function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obstacle: string }) {
+function AlertEditor({
+  opened,
+  recent,
+  obstacle,
+}: {
+  opened: Original | undefined;
+  recent: string;
+  obstacle: string;
+}) {
   const [original, setOriginal] = useState(opened);
   const form = useDraft(original);
   const fresh = useNewPlace(!original && !obstacle);
   const place = original ?? fresh.place;
   const [settledPlace] = useDebouncedValue(place, settleMs);
-  const [linked, setRange] = useParam('range', '7d');
+  const [linked, setRange] = useParam('range', recent);
   const ranges = rangesFor(settledPlace.group.interval);
   const range = ranges.includes(linked) ? linked : (ranges.findLast((one) => one !== '30d') ?? '1h');
   const { tenant } = place;
@@ -146,6 +158,7 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
   const counter = useCounter(form.draft);
   useSuggestion(form, values, counter === undefined);
   const isRecord = isRecording(form.draft);
+  const verb = useRuleVerb(original ? 'Edit' : 'Create');
   const onSaved = (saved: Original) => {
     linkTo(saved);
     setOriginal(saved);
@@ -153,9 +166,7 @@ function AlertEditor({ opened, obstacle }: { opened: Original | undefined; obsta
   return (
     <>
       <PageHeader
-        title={
-          original ? `Edit ${nameOf(original.rule)}` : isRecord ? 'Create recording rule' : 'Create alert'
-        }
+        title={`${verb} ${original ? nameOf(original.rule) : isRecord ? 'recording rule' : 'alert'}`}
         description={
           isRecord
             ? "A recording rule stores the query's result as a new metric, from now on."

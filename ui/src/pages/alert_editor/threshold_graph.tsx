@@ -64,8 +64,8 @@ export function useValues(draft: Draft, { start, end, tenant }: Scope) {
   });
 }
 
-function level(name: string, text: string, color: string, grid: TimeGrid): Line[] {
-  const value = Number(readThreshold(text).number);
+function level(name: string, text: string, query: string, color: string, grid: TimeGrid): Line[] {
+  const value = Number(readThreshold(text, query).number);
   if (Number.isNaN(value)) return [];
   return [
     {
@@ -96,8 +96,8 @@ export function ThresholdGraph({
 }: Props) {
   const content = useMemo(() => {
     const levels = [
-      ...level('before', before, '#8b8fa3', grid),
-      ...level('threshold', threshold, '#ef4444', grid),
+      ...level('before', before, value, '#8b8fa3', grid),
+      ...level('threshold', threshold, value, '#ef4444', grid),
     ];
     return {
       grid,

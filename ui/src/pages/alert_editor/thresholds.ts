@@ -1,4 +1,5 @@
 /** Thresholds with a unit, such as `500ms` or `2GiB`. A rule stores them in seconds or bytes. */
+import { unitOf as unitOfQuery } from '../query/expression.ts';
 
 const times: Record<string, number> = {
   ns: 1e-9,
@@ -29,13 +30,18 @@ const otherUnits = {
 };
 
 /** `number` is the threshold as PromQL. `query` shows whether the unit would be misread. */
-export function readThreshold(text: string, query = ''): { number?: string; error?: string } {
+export function readThreshold(text: string, query: string): { number?: string; error?: string } {
   const [, digits, suffix = ''] =
     /^([-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?)\s*(\p{L}*)$/u.exec(text.trim()) ?? [];
   const unit = unitOf(suffix);
   if (digits === undefined || unit === undefined)
     return { error: 'Enter a number, such as 0.5, 500ms or 2GiB' };
-  const other = otherUnits[unit.base]?.exec(query)?.[1];
+  const rounded = (factor: number) => String(Number((Number(digits) * factor).toPrecision(15)));
+  const known = unit.base && unitOfQuery(query);
+  // Kubernetes writes thousandths this way.
+  if (suffix === 'm' && known !== 'seconds')
+    return { error: `${digits}m is ambiguous. Enter ${rounded(1e-3)} or ${digits}min` };
+  const other = otherUnits[unit.base]?.exec(query)?.[1] ?? (known.startsWith(unit.base) ? '' : known);
   if (other) return { error: `The metric is in ${other}, not ${unit.base}. Enter a plain number` };
-  return { number: suffix === '' ? digits : String(Number((Number(digits) * unit.factor).toPrecision(15))) };
+  return { number: suffix === '' ? digits : rounded(unit.factor) };
 }

@@ -2,7 +2,7 @@ import { TextInput } from '@mantine/core';
 import { useDebouncedValue } from '@mantine/hooks';
 import { ArrowRight } from 'lucide-react';
 import { lazy, Suspense } from 'react';
-import { useAlertmanager, useApi } from '../../api/hooks.ts';
+import { useAlertmanager, useFeatures } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import { Loaded, Loading, Notice, Status } from '../../components/feedback.tsx';
 import { Card, PageHeader } from '../../components/layout.tsx';
@@ -45,7 +45,7 @@ export function RoutingPage() {
 }
 
 function OwnReceivers() {
-  const features = useApi<{ api?: { team_routing?: boolean } }>('features').data?.data;
+  const features = useFeatures().data?.data;
   const [isEditor, seesAll] = [useMay('editor'), useMay('unrestricted')];
   if (!features || !isEditor) return null;
   if (features.api?.team_routing)

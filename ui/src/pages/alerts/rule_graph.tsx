@@ -7,6 +7,7 @@ import { useQuery } from '@tanstack/react-query';
 import { useMemo, useState } from 'react';
 import { useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
+import { useDefaultRange } from '../../api/oldest_sample.ts';
 import type { Labels, Rule, Series } from '../../api/types.ts';
 import { Loaded } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
@@ -18,7 +19,7 @@ import { formatDuration, formatTime, parseDuration } from '../../lib/time.ts';
 import { useTimeZone } from '../../lib/url_state.ts';
 import type { Firing } from '../alert/firing.ts';
 import { Chart } from '../query/chart.tsx';
-import { timestamps, toLines } from '../query/chart_data.ts';
+import { parseValue, timestamps, toLines } from '../query/chart_data.ts';
 import { useEmptyReason } from '../query/empty_reason.tsx';
 import { conditionOf, selectorsOf, unitOf } from '../query/expression.ts';
 import { emptyPanel, timeGrid } from '../query/panel_state.ts';
@@ -69,15 +70,17 @@ type RuleData = Awaited<ReturnType<typeof load>>['data'];
 
 /** The value of a rule's expression beside its threshold, and the rule's state. `alert` narrows both to one alert. */
 export default function RuleGraph({ rule, alert }: { rule: Drawn; alert?: Firing }) {
-  const [range, setRange] = useState(
-    alert
-      ? rangeFor(1000 * ((alert.endedAt ?? Date.now() / 1000) - alert.activeAt + (budgetOf(rule) ? 300 : 0)))
-      : '1d',
+  const recent = useDefaultRange('1d', historyRanges);
+  const [chosen, setRange] = useState(
+    alert &&
+      rangeFor(1000 * ((alert.endedAt ?? Date.now() / 1000) - alert.activeAt + (budgetOf(rule) ? 300 : 0))),
   );
+  const range = chosen ?? recent ?? '';
   const labels = alert?.labels;
   const query = useQuery({
     queryKey: ['rule history', rule.name, rule.query, labels, range],
     queryFn: ({ signal }) => load(rule, alert, parseDuration(range) ?? emptyPanel.rangeMs, signal),
+    enabled: range !== '',
     refetchInterval: range.endsWith('m') ? 5_000 : 60_000,
   });
   return (
@@ -102,8 +105,8 @@ export default function RuleGraph({ rule, alert }: { rule: Drawn; alert?: Firing
 }
 
 function Budget({ series = [] }: { series?: Series[] }) {
-  const left = Math.min(...series.map(({ values }) => Number(values?.at(-1)?.[1])));
-  return Number.isFinite(left) ? `Error budget: ${formatBudget(left)}` : 'Error budget';
+  const left = Math.min(...series.map(({ values }) => parseValue(values?.at(-1)?.[1] ?? 'NaN')));
+  return left < Infinity ? `Error budget: ${formatBudget(left)}` : 'Error budget';
 }
 
 function History({ rule, labels = {}, data }: { rule: Drawn; labels?: Labels; data: RuleData }) {

@@ -2,6 +2,7 @@ import { Button, Drawer, Stack } from '@mantine/core';
 import { BellPlus } from 'lucide-react';
 import { lazy, Suspense } from 'react';
 import { Link } from 'wouter';
+import { useRuleVerb } from '../../api/session.ts';
 import type { Rule, RuleGroup } from '../../api/types.ts';
 import { ErrorText, Loading, Status } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
@@ -32,6 +33,7 @@ export function HistoryButton({ rule }: { rule: Rule }) {
 }
 
 export function EditButton({ rule, group }: { rule: Rule; group: RuleGroup }) {
+  const verb = useRuleVerb('Edit');
   const nth = String(group.rules.filter(({ name }) => name === rule.name).indexOf(rule));
   const params = {
     file: group.file,
@@ -46,16 +48,16 @@ export function EditButton({ rule, group }: { rule: Rule; group: RuleGroup }) {
       component={Link}
       href={pageLink('/alert-editor', params)}
       size="compact-sm"
-      aria-label={`Edit rule ${rule.name}`}
+      aria-label={`${verb} rule ${rule.name}`}
     >
-      Edit rule
+      {verb} rule
     </Button>
   );
 }
 
 export const CreateAlertButton = () => (
   <Button component={Link} href="/alert-editor" leftSection={<BellPlus />}>
-    Create alert
+    {useRuleVerb('Create')} alert
   </Button>
 );
 

@@ -3,6 +3,7 @@ import { ListChecks } from 'lucide-react';
 import { Link } from 'wouter';
 import { hasHeartbeatLabel } from '../../../../src/lib/model/heartbeat.ts';
 import { useApi } from '../../api/hooks.ts';
+import { useRuleVerb } from '../../api/session.ts';
 import type { Rule, RuleGroup } from '../../api/types.ts';
 import { FilterInput, StateFilter } from '../../components/controls.tsx';
 import { Empty, ErrorText, Loaded, NoMatches, Status } from '../../components/feedback.tsx';
@@ -39,7 +40,7 @@ export function RulesPage() {
     <>
       <PageHeader title="Rules" description="Recording and alerting rules. One node evaluates each group.">
         <Button component={Link} href="/alert-editor?kind=record">
-          Create recording rule
+          {useRuleVerb('Create')} recording rule
         </Button>
         <CreateAlertButton />
       </PageHeader>

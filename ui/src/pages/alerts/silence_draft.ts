@@ -39,8 +39,8 @@ export function readDraft(draft: Draft, zone: string, nowMs: number, edited?: Si
   const endMs = durationMs ? fromMs + durationMs : parseTime(draft.end.trim(), zone);
   const errors: Partial<Draft> = {};
   if (error) errors.matchers = error;
-  if (startMs === undefined) errors.start = 'Use YYYY-MM-DD hh:mm, or leave empty for now';
-  if (endMs === undefined) errors.end = 'Use a duration such as 2h, or YYYY-MM-DD hh:mm';
+  if (startMs === undefined) errors.start = 'Enter a valid date as YYYY-MM-DD hh:mm, or leave empty for now';
+  if (endMs === undefined) errors.end = 'Enter a duration such as 2h, or a valid date as YYYY-MM-DD hh:mm';
   else if (endMs <= fromMs) errors.end = 'The end must be in the future and after the start';
   if (!createdBy.trim()) errors.createdBy = 'Enter your name';
   if (!comment.trim()) errors.comment = 'Enter the reason for this silence';

@@ -4,6 +4,7 @@ import { useMutation, useQueryClient } from '@tanstack/react-query';
 import { type SyntheticEvent, useState } from 'react';
 import { alertmanagerPath, HttpError, postJson } from '../../api/client.ts';
 import { useAlertmanager } from '../../api/hooks.ts';
+import { useMay } from '../../api/session.ts';
 import type { RoutedAlert, Silence } from '../../api/types.ts';
 import { Empty, Loaded, Notice } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
@@ -27,6 +28,7 @@ export function SilenceDrawer() {
   const [matchers] = useParam('new');
   const [id] = useParam('edit');
   const silences = useAlertmanager<Silence[]>('silences', {}, { enabled: id !== '' });
+  const maySilence = useMay('responder');
   const silence = silences.data?.data.find((candidate) => candidate.id === id);
   return (
     <Drawer
@@ -35,7 +37,9 @@ export function SilenceDrawer() {
       closeOnClickOutside={false}
       title={id && silence?.status.state !== 'expired' ? 'Edit silence' : 'New silence'}
     >
-      {id ? (
+      {!maySilence ? (
+        <Empty title="This needs the role responder">Ask an admin for it, or log in as another user.</Empty>
+      ) : id ? (
         <Loaded query={silences} what="the silence">
           {() =>
             silence ? (

@@ -72,7 +72,7 @@ function SilenceList() {
           <Card>
             {all.length === 0 && (
               <Empty icon={BellOff} title="No silences">
-                Create one here, or from an alert.
+                <ForResponders>Create one here, or from an alert.</ForResponders>
               </Empty>
             )}
             {all.length > 0 && shown.length === 0 && <NoMatches />}

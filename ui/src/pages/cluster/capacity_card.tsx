@@ -4,7 +4,6 @@ import { Loaded, Status } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
 import { formatBytes, formatValue, plural } from '../../lib/format.ts';
 import { type Capacity, type Change, type NodeLoad, useCapacity } from './capacity.ts';
-import { toneOf } from './health.ts';
 import { type GraphedNode, UseGraphs } from './use_graphs.tsx';
 
 const addedNodes = [1, 2, 3, 6];
@@ -33,7 +32,8 @@ export function CapacityCard({ capacity, nodes }: { capacity: Capacity; nodes: G
       <div className="capacity">
         <div>
           <p>
-            <Status tone={toneOf[capacity.state]}>{capacity.state}</Status>{' '}
+            {/* Only the verdict at the top of the page may say that all is well. */}
+            {capacity.state === 'warning' && <Status tone="warn">warning</Status>}{' '}
             <strong>{capacity.summary}.</strong>
           </p>
           <ul>

@@ -82,7 +82,12 @@ function Overview({ cluster, isCurrent }: { cluster: Cluster; isCurrent: boolean
           ))}
         </Notice>
       )}
-      {cluster.takeover && <TakeoverCard takeover={cluster.takeover} />}
+      {cluster.takeover && (
+        <TakeoverCard
+          takeover={cluster.takeover}
+          isShadow={cluster.problems?.some(({ code }) => code === 'shadow_mode')}
+        />
+      )}
       <div className="node-cards">
         {nodes.map((node) => (
           <NodeCard key={node.member.id} cluster={cluster} {...node} />
@@ -153,7 +158,7 @@ function Problems({ cluster: { verdict, shards }, isCurrent }: { cluster: Cluste
         items={joinedProblems(verdict.problems).map((problem, index) => ({ ...problem, index }))}
         first={5}
       >
-        {({ index, code, severity, nodes, title, reasons, remedy }) => (
+        {({ index, code, severity, nodes, title, reasons, remedies }) => (
           <Notice
             key={index}
             tone={toneOf[severity]}
@@ -170,7 +175,9 @@ function Problems({ cluster: { verdict, shards }, isCurrent }: { cluster: Cluste
                 ))}
               </details>
             )}
-            <p>{remedy}</p>
+            {remedies.map((remedy) => (
+              <p key={remedy}>{remedy}</p>
+            ))}
           </Notice>
         )}
       </ShowMore>

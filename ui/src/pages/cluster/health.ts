@@ -45,7 +45,7 @@ export function shardHealth(
 type Problem = Verdict['problems'][number];
 
 /** Joins the problems of one kind and severity, which usually differ only in a node's name or figures. */
-export function joinedProblems(problems: Problem[]): (Problem & { reasons: string[] })[] {
+export function joinedProblems(problems: Problem[]): (Problem & { reasons: string[]; remedies: string[] })[] {
   const joined = new Map<string, Problem[]>();
   for (const problem of problems) {
     const key = `${problem.code} ${problem.severity}`;
@@ -54,6 +54,7 @@ export function joinedProblems(problems: Problem[]): (Problem & { reasons: strin
   return Array.from(joined.values(), (same) => ({
     ...(same[0] as Problem),
     nodes: [...new Set(same.flatMap(({ nodes }) => nodes))],
+    remedies: [...new Set(same.map(({ remedy }) => remedy))],
     reasons: same.map(({ scope, nodes, reason }) =>
       same.length > 1 && scope === 'node' ? `${nodes.join(', ')}: ${reason}` : reason,
     ),

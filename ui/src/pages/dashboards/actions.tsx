@@ -3,10 +3,11 @@ import { Button, Group, Modal, Stack } from '@mantine/core';
 import { useMemo, useState } from 'react';
 import { flushSync } from 'react-dom';
 import { Link, useLocation } from 'wouter';
-import type { Fields } from '../../../../src/server/dashboards/index.ts';
+import { type Fields, withDefaults } from '../../../../src/server/dashboards/index.ts';
 import { HttpError } from '../../api/client.ts';
 import { ConfirmButton } from '../../components/controls.tsx';
 import { Notice } from '../../components/feedback.tsx';
+import { useUrlParams } from '../../lib/url_state.ts';
 import { editablePanels } from '../query/dashboard_json.ts';
 import { writePanels } from '../query/panel_state.ts';
 import type { CatalogEntry } from './catalog.ts';
@@ -85,6 +86,7 @@ export function PreviewNotice({ json }: { json: Fields }) {
 
 function UploadForm({ json }: { json: Fields }) {
   const [place, setPlace] = useState<Place>({});
+  const params = useUrlParams();
   const save = useSaveDashboard();
   const exists = save.error instanceof HttpError && save.error.status === 412;
   const move = (to: Place) => {
@@ -94,6 +96,7 @@ function UploadForm({ json }: { json: Fields }) {
   return (
     <Stack>
       <PlaceFields place={place} isNew onChange={move} />
+      <p className="muted">The variables and the time range that you have chosen become its defaults.</p>
       {save.error && (
         <Notice
           tone={exists ? 'warn' : 'bad'}
@@ -106,7 +109,9 @@ function UploadForm({ json }: { json: Fields }) {
         variant="filled"
         ml="auto"
         loading={save.isPending}
-        onClick={() => save.mutate({ ...place, json, conditions: exists ? {} : onlyIfNew })}
+        onClick={() =>
+          save.mutate({ ...place, json: withDefaults(json, params), conditions: exists ? {} : onlyIfNew })
+        }
       >
         {exists ? 'Replace' : 'Save'}
       </Button>

@@ -16,6 +16,7 @@ import {
   truncatedRepeats,
   unsupportedInDashboard,
 } from '../../../../src/server/dashboards/index.ts';
+import { useOldestSampleMs } from '../../api/oldest_sample.ts';
 import { Empty, Loaded, Loading, Notice } from '../../components/feedback.tsx';
 import { plural } from '../../lib/format.ts';
 import { useParam } from '../../lib/url_state.ts';
@@ -36,7 +37,8 @@ export default function DashboardPage() {
   const isOpenedFile = uid === openedFile.uid;
   const catalog = useCatalog();
   const stored = useDashboard(uid, !isOpenedFile);
-  if (!catalog.isFetched) return <Loading />;
+  const oldestMs = useOldestSampleMs();
+  if (!catalog.isFetched || oldestMs === undefined) return <Loading />;
   const scrapeIntervalMs = catalog.data?.data.scrapeIntervalMs ?? 15_000;
   if (!isOpenedFile)
     return (
@@ -45,6 +47,8 @@ export default function DashboardPage() {
           <DashboardView
             json={found.json}
             scrapeIntervalMs={scrapeIntervalMs}
+            // A saved dashboard keeps the range that its author chose.
+            oldestMs={found.entry.stored ? 0 : oldestMs}
             readsMoreThanOwner={found.entry.stored?.exceedsOwner}
             actions={<DashboardActions {...found} />}
           />
@@ -55,7 +59,7 @@ export default function DashboardPage() {
     return (
       <>
         <PreviewNotice json={openedFile.json} />
-        <DashboardView json={openedFile.json} scrapeIntervalMs={scrapeIntervalMs} />
+        <DashboardView json={openedFile.json} scrapeIntervalMs={scrapeIntervalMs} oldestMs={oldestMs} />
       </>
     );
   return (
@@ -68,11 +72,12 @@ export default function DashboardPage() {
 interface ViewProps {
   json: Fields;
   scrapeIntervalMs: number;
+  oldestMs: number;
   readsMoreThanOwner?: boolean;
   actions?: ReactNode;
 }
 
-function DashboardView({ json, scrapeIntervalMs, readsMoreThanOwner, actions }: ViewProps) {
+function DashboardView({ json, scrapeIntervalMs, oldestMs, readsMoreThanOwner, actions }: ViewProps) {
   const dashboard = useMemo(() => readDashboard(json), [json]);
   const shown = useMemo(() => {
     // Variables and fields hold what the viewer may read, and a link made from them could send that to the owner.
@@ -83,8 +88,8 @@ function DashboardView({ json, scrapeIntervalMs, readsMoreThanOwner, actions }: 
       mayLinkTo: (href: string) => source?.includes(href) ?? true,
     };
   }, [json, dashboard, readsMoreThanOwner]);
-  const range = useTimeRange(dashboard, scrapeIntervalMs);
-  const view = useView(dashboard, range);
+  const range = useTimeRange(dashboard, scrapeIntervalMs, oldestMs);
+  const { view, isOutdated } = useView(dashboard, range);
   useDocumentTitle(`${dashboard.title} · Torchring`);
   useEffect(() => {
     scrollTo(0, 0);
@@ -98,6 +103,7 @@ function DashboardView({ json, scrapeIntervalMs, readsMoreThanOwner, actions }: 
             {actions}
             <TimePicker range={range} />
           </div>
+          {isOutdated && <small className="still-loading">Loading…</small>}
           {view && (
             <div className="toolbar">
               <VariableBar

@@ -19,6 +19,7 @@ import {
   unsupportedInPanel,
   variablesOf,
 } from '../../../../src/server/dashboards/index.ts';
+import { useRuleVerb } from '../../api/session.ts';
 import { IconButton } from '../../components/controls.tsx';
 import type { Tone } from '../../lib/colors.ts';
 import { changesLink, targetFilter } from '../../lib/explore_links.ts';
@@ -146,6 +147,7 @@ export function PanelFrame({
         </div>
       </header>
       <div ref={bodyRef} className="panel-body">
+        {!data && isFetching && <Placeholder>Loading…</Placeholder>}
         {data && (
           <PanelBoundary results={data}>
             <EmptyQueryContext value={emptyQueryOf(data)}>
@@ -165,6 +167,7 @@ export function PanelFrame({
           </PanelBoundary>
         )}
       </div>
+      {data && isFetching && <small className="still-loading">Loading…</small>}
     </section>
   );
 }
@@ -179,6 +182,7 @@ function CreateAlert({
   period: Period;
   title: string;
 }) {
+  const label = `${useRuleVerb('Create')} alert`;
   const expressions = panel.targets.map((target) =>
     expressionOf(
       target,
@@ -186,8 +190,8 @@ function CreateAlert({
     ),
   );
   return (
-    <Tooltip label="Create alert" openDelay={300}>
-      <ActionIcon component={Link} href={alertEditorLink(expressions, title)} aria-label="Create alert">
+    <Tooltip label={label} openDelay={300}>
+      <ActionIcon component={Link} href={alertEditorLink(expressions, title)} aria-label={label}>
         <BellPlus />
       </ActionIcon>
     </Tooltip>

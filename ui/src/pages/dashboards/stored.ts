@@ -12,7 +12,7 @@ import {
   requestWithHeaders,
   tenantHeaders,
 } from '../../api/client.ts';
-import { useApi } from '../../api/hooks.ts';
+import { useFeatures } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import { download } from '../../lib/download.ts';
 import { type CatalogEntry, dashboardPath } from './catalog.ts';
@@ -40,7 +40,7 @@ export function useDashboard(uid: string, enabled: boolean) {
 
 /** Why this user cannot save dashboards, or empty. */
 export function useSaveObstacle(): string {
-  const features = useApi<{ api?: { dashboards_api?: boolean } }>('features').data?.data;
+  const features = useFeatures().data?.data;
   const isEditor = useMay('editor');
   if (features && !features.api?.dashboards_api)
     return 'To save dashboards, start the nodes with --web.enable-dashboards-api.';

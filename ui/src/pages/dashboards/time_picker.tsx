@@ -97,7 +97,7 @@ function RangeForm({ range: { from, to, zone }, close }: { range: TimeRange; clo
     parseBound(start, false, zone, Date.now()),
     parseBound(end, true, zone, Date.now()),
   ];
-  const hint = 'Use now-6h or YYYY-MM-DD hh:mm';
+  const hint = 'Enter now-6h, or a valid date as YYYY-MM-DD hh:mm';
   const errors = {
     From: startMs === undefined && hint,
     To: endMs === undefined ? hint : endMs <= (startMs ?? 0) && 'Must be after From',

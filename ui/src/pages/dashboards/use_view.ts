@@ -15,6 +15,7 @@ import {
   type VariableSource,
 } from '../../../../src/server/dashboards/index.ts';
 import { get, post } from '../../api/client.ts';
+import { fittedRange } from '../../api/oldest_sample.ts';
 import type { Labels, QueryData } from '../../api/types.ts';
 import { updateUrl, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
 import { parseBound } from './data/time_range.ts';
@@ -67,10 +68,13 @@ function useNow(refresh: string): [number, () => void] {
   return [nowMs, () => setNowMs(Date.now())];
 }
 
-export function useTimeRange(dashboard: Dashboard, scrapeIntervalMs: number) {
+/** A default range that begins long before `oldestMs` is shortened, and grows again with each refresh. */
+export function useTimeRange(dashboard: Dashboard, scrapeIntervalMs: number, oldestMs: number) {
   const params = useUrlParams();
   const [zone] = useTimeZone();
-  const [from, to] = [params.get('from') ?? dashboard.from, params.get('to') ?? dashboard.to];
+  const to = params.get('to') ?? dashboard.to;
+  const fitted = (usual: string) => (to === 'now' ? fittedRange(usual, oldestMs) : usual);
+  const from = params.get('from') ?? dashboard.from.replace(/(?<=^now-)\d+[mhdwy]$/, fitted);
   const refresh = params.get('refresh') ?? dashboard.refresh;
   const [tickMs, refreshNow] = useNow(refresh);
   const calendarZone = dashboard.zone || zone;
@@ -136,8 +140,8 @@ function useVariableSource({ from, to, period }: TimeRange): VariableSource {
   };
 }
 
-/** The range and the variables change together, so that panels query once. Undefined until the first variables have loaded. */
-export function useView(dashboard: Dashboard, range: TimeRange): View | undefined {
+/** The range and the variables change together, so that panels query once. The view is undefined until the first variables have loaded. */
+export function useView(dashboard: Dashboard, range: TimeRange): { view?: View; isOutdated: boolean } {
   const { period, isRelative, zone, calendarZone, nowMs, from, to } = range;
   const source = useVariableSource(range);
   const params = useUrlParams();
@@ -167,5 +171,11 @@ export function useView(dashboard: Dashboard, range: TimeRange): View | undefine
     };
   };
   const queryKey = ['dashboard', 'view', dashboard.uid, period, nowMs, zone, given];
-  return useQuery({ queryKey, queryFn, placeholderData: keepPreviousData, gcTime: 0 }).data;
+  const { data, isPlaceholderData } = useQuery({
+    queryKey,
+    queryFn,
+    placeholderData: keepPreviousData,
+    gcTime: 0,
+  });
+  return { view: data, isOutdated: isPlaceholderData };
 }

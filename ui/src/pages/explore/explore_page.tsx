@@ -4,10 +4,13 @@ import './explore.css';
 import { Group, NativeSelect, SegmentedControl } from '@mantine/core';
 import { RefreshCw } from 'lucide-react';
 import { useState } from 'react';
+import { useDefaultRange } from '../../api/oldest_sample.ts';
 import { FilterInput, IconButton } from '../../components/controls.tsx';
+import { Loading } from '../../components/feedback.tsx';
 import { PageHeader } from '../../components/layout.tsx';
+import { parseDuration } from '../../lib/time.ts';
 import { useParam } from '../../lib/url_state.ts';
-import { TimeControls } from '../query/time_controls.tsx';
+import { InvalidLinkTimes, TimeControls } from '../query/time_controls.tsx';
 import { Changes } from './changes.tsx';
 import { MetricDetails } from './metric_details.tsx';
 import { MetricList } from './metric_list.tsx';
@@ -28,7 +31,12 @@ const views = [
 const optionsMax = 1_000;
 
 export default function ExplorePage() {
-  const selection = useSelection();
+  const recentMs = parseDuration(useDefaultRange('1h') ?? '');
+  return recentMs ? <Explore recentMs={recentMs} /> : <Loading />;
+}
+
+function Explore({ recentMs }: { recentMs: number }) {
+  const selection = useSelection(recentMs);
   const [filter, setFilter] = useParam('filter');
   const [metric] = useParam('metric');
   const isChanges = useParam('view')[0] === 'changes';
@@ -37,6 +45,7 @@ export default function ExplorePage() {
       <PageHeader title="Explore">
         <IconButton label="Refresh" icon={RefreshCw} onClick={selection.refresh} />
       </PageHeader>
+      <InvalidLinkTimes params={/^end$/} />
       <div className="toolbar">
         <FilterInput label="Filter metrics" example={'job="node"'} value={filter} onChange={setFilter} />
         <LabelPicker selection={selection} />

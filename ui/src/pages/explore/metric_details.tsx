@@ -2,6 +2,7 @@
 import { Button, NativeSelect, SegmentedControl } from '@mantine/core';
 import { ArrowLeft, BellPlus, ChartLine } from 'lucide-react';
 import { Link, useLocation } from 'wouter';
+import { useRuleVerb } from '../../api/session.ts';
 import { type Column, DataTable, numberColumn } from '../../components/data_table.tsx';
 import { Loaded, Loading } from '../../components/feedback.tsx';
 import { Card } from '../../components/layout.tsx';
@@ -117,7 +118,7 @@ function Actions({ texts, title, selection }: { texts: string[]; title: string; 
         Open in Query
       </Button>
       <Button size="xs" leftSection={<BellPlus />} onClick={createAlert}>
-        Create alert
+        {useRuleVerb('Create')} alert
       </Button>
     </>
   );

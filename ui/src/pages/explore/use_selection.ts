@@ -17,11 +17,13 @@ const stepMsMin = 15_000;
 
 export type Selection = ReturnType<typeof useSelection>;
 
-export function useSelection() {
+/** `recentMs` is the range if the URL names neither a range nor an end. */
+export function useSelection(recentMs: number) {
   const params = useUrlParams();
   const [filter] = useDebouncedValue(params.get('filter') ?? '', settleMs);
-  const rangeMs = parseDuration(params.get('range') ?? '') ?? emptyPanel.rangeMs;
   const endMs = parseTime(params.get('end') ?? '', 'UTC');
+  const rangeMs =
+    parseDuration(params.get('range') ?? '') ?? (endMs === undefined ? recentMs : emptyPanel.rangeMs);
   const [refreshedMs, setRefreshedMs] = useState(0);
   const time = useMemo(() => {
     const panel: Panel = { ...emptyPanel, tab: 'graph', rangeMs, endMs };
@@ -48,7 +50,7 @@ export function go(changes: Record<string, string>, push = true) {
 }
 
 export const timeParams = ({ rangeMs, endMs }: Pick<Panel, 'rangeMs' | 'endMs'>) => ({
-  range: rangeMs === emptyPanel.rangeMs ? '' : formatDuration(rangeMs),
+  range: formatDuration(rangeMs),
   end: endMs === undefined ? '' : new Date(endMs).toISOString(),
 });
 

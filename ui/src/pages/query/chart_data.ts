@@ -8,6 +8,7 @@ import type { TimeGrid } from './panel_state.ts';
 export interface Line {
   labels: Labels;
   name: string;
+  query?: string;
   color: string;
   /** One for each step; null where the sample is missing or not finite. */
   values: (number | null)[];
@@ -35,7 +36,7 @@ export function timestamps(grid: TimeGrid): number[] {
 /** Native histograms are drawn as their count. */
 export function toLines(result: Series[], grid: TimeGrid): Line[] {
   const { length } = timestamps(grid);
-  return result.map(({ metric, values: floats = [], histograms = [] }, index) => {
+  return result.map(({ metric, query, values: floats = [], histograms = [] }, index) => {
     const values: Line['values'] = new Array(length).fill(null);
     let [min, max, last, lastTime] = [Number.NaN, Number.NaN, Number.NaN, -Infinity];
     const add = (time: number, value: number) => {
@@ -49,7 +50,8 @@ export function toLines(result: Series[], grid: TimeGrid): Line[] {
     };
     for (const sample of floats) add(sample[0], parseValue(sample[1]));
     for (const [time, { count }] of histograms) add(time, parseValue(count));
-    return { labels: metric, name: seriesName(metric), color: seriesColor(index), values, min, max, last };
+    const name = (query ? `${query}: ` : '') + seriesName(metric);
+    return { labels: metric, name, query, color: seriesColor(index), values, min, max, last };
   });
 }
 
@@ -96,7 +98,10 @@ function nativeBuckets(result: Series[]): Bucket[] {
 function classicBuckets(result: Series[]): Bucket[] {
   const bound = ({ metric }: Series) => parseValue(metric['le'] ?? 'NaN');
   const sorted = result.filter((series) => !Number.isNaN(bound(series))).sort((a, b) => bound(a) - bound(b));
-  const histograms = Map.groupBy(sorted, ({ metric }) => seriesName({ ...metric, le: '' }));
+  const histograms = Map.groupBy(
+    sorted,
+    ({ metric, query = '' }) => query + seriesName({ ...metric, le: '' }),
+  );
   return [...histograms.values()].flatMap((histogram) => {
     const below = new Map<number, { upper: number; total: number }>();
     return histogram.flatMap((series) => {

@@ -44,11 +44,15 @@ export function useEmptyReason({ expr, times, tenant }: EmptyQuery) {
 }
 
 /** `onUse` takes the corrected query. */
-export function EmptyReason({ onUse, ...query }: EmptyQuery & { onUse?: (expr: string) => void }) {
+export function EmptyReason({
+  title = 'No data',
+  onUse,
+  ...query
+}: EmptyQuery & { title?: string; onUse?: (expr: string) => void }) {
   const { expr, message, suggestion }: Partial<Reason> = useEmptyReason(query);
   return (
     <Empty
-      title="No data"
+      title={title}
       action={
         suggestion && (
           <>

@@ -6,8 +6,6 @@ import { Empty, Loaded } from '../../components/feedback.tsx';
 import { seriesName } from '../../lib/matchers.ts';
 import type { Panel } from './panel_state.ts';
 
-const shortRangeMs = 300_000;
-
 /** Each is offered for the first recent metric whose name matches. */
 const templates: [title: string, metric: RegExp, expr: (metric: string) => string][] = [
   ['Healthy targets per job', /^up$/, () => 'sum by (job) (up)'],
@@ -41,12 +39,6 @@ function examplesFor(metrics: string[]) {
 }
 
 export function Examples({ onPick }: { onPick: (expr: string, view: Partial<Panel>) => void }) {
-  const startTime = useApi<{ startTime: string }>('status/runtimeinfo').data?.data.startTime ?? '';
-  // The first samples of a new installation would be a speck on a graph of one hour.
-  const view: Partial<Panel> = {
-    tab: 'graph',
-    ...(Date.now() - Date.parse(startTime) < shortRangeMs && { rangeMs: shortRangeMs }),
-  };
   const [start] = useState(() => Math.floor(Date.now() / 1000) - 3600);
   const query = useApi<string[]>('label/__name__/values', { start }, { refreshMs: 15_000 });
   return (
@@ -66,7 +58,7 @@ export function Examples({ onPick }: { onPick: (expr: string, view: Partial<Pane
                   key={title}
                   type="button"
                   className="box suggestion"
-                  onClick={() => onPick(expr, view)}
+                  onClick={() => onPick(expr, { tab: 'graph' })}
                 >
                   {title}
                   <code className="muted">{expr}</code>

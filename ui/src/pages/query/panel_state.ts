@@ -42,20 +42,28 @@ export const emptyPanel: Panel = {
 export const isInstant = ({ tab, explainsInstant }: Panel) =>
   tab === 'table' || (tab === 'explain' && explainsInstant);
 
-export const expressionsOf = ({ expr, more }: Panel) => [expr, ...more].filter((text) => text.trim() !== '');
+/** Queries are named as in Grafana, by the position of their editor. */
+export const queryName = (at: number) => (at < 26 ? String.fromCharCode(65 + at) : String(at + 1));
 
-function readPanel(params: URLSearchParams, prefix: string): Panel {
+/** The editors that are not empty. `at` is 0 for `expr`. */
+export const queriesOf = ({ expr, more }: Panel) =>
+  [expr, ...more].flatMap((text, at) => (text.trim() === '' ? [] : { text, at }));
+
+export const expressionsOf = (panel: Panel) => queriesOf(panel).map(({ text }) => text);
+
+function readPanel(params: URLSearchParams, prefix: string, recentMs: number): Panel {
   const get = (name: string) => params.get(prefix + name) ?? '';
   const tab = get('tab') === '0' ? 'graph' : get('tab');
   const display = get('stacked') === '1' ? 'stacked' : get('display_mode');
   const stepSeconds = get('res_type') === 'auto' ? 0 : Number(get('res_step') || get('step_input'));
+  const endMs = parseTime(get('end_input') || get('moment_input'), 'UTC');
   return {
     expr: get('expr'),
     more: params.getAll(`${prefix}more`),
     tab: tab === 'graph' || tab === 'explain' ? tab : 'table',
     display: display === 'stacked' || display === 'heatmap' ? display : 'lines',
-    rangeMs: parseDuration(get('range_input')) ?? emptyPanel.rangeMs,
-    endMs: parseTime(get('end_input') || get('moment_input'), 'UTC'),
+    rangeMs: parseDuration(get('range_input')) ?? (endMs === undefined ? recentMs : emptyPanel.rangeMs),
+    endMs,
     stepMs: stepSeconds >= 0.001 ? Math.round(stepSeconds * 1000) : undefined,
     showExemplars: get('show_exemplars') === '1',
     startsAtZero: get('y_axis_min') === '0',
@@ -67,19 +75,21 @@ function readPanel(params: URLSearchParams, prefix: string): Panel {
   };
 }
 
-export function readPanels(params: URLSearchParams): Panel[] {
-  const panels = [readPanel(params, 'g0.')];
-  while (params.has(`g${panels.length}.expr`)) panels.push(readPanel(params, `g${panels.length}.`));
+/** `recentMs` is the range of a panel that names neither a range nor an end. */
+export function readPanels(params: URLSearchParams, recentMs = emptyPanel.rangeMs): Panel[] {
+  const panels = [readPanel(params, 'g0.', recentMs)];
+  while (params.has(`g${panels.length}.expr`)) panels.push(readPanel(params, `g${panels.length}.`, recentMs));
   return panels;
 }
 
-export function writePanels(params: URLSearchParams, panels: Panel[]) {
+/** Without `recentMs`, as for a link from another page, every range is written. */
+export function writePanels(params: URLSearchParams, panels: Panel[], recentMs?: number) {
   for (const name of [...params.keys()]) if (/^g\d+\./.test(name)) params.delete(name);
   for (const [index, panel] of panels.entries()) {
     const optional = {
       tab: panel.tab,
       display_mode: panel.display !== 'lines' && panel.display,
-      range_input: panel.rangeMs !== emptyPanel.rangeMs && formatDuration(panel.rangeMs),
+      range_input: (panel.rangeMs !== recentMs || panel.endMs !== undefined) && formatDuration(panel.rangeMs),
       end_input: panel.endMs !== undefined && new Date(panel.endMs).toISOString(),
       res_type: panel.stepMs && 'custom',
       res_step: panel.stepMs && panel.stepMs / 1000,

@@ -223,5 +223,12 @@ export function pointAtCursor(
     .sort((a, b) => Math.abs(a.above) - Math.abs(b.above));
   // A stacked area belongs to the line above it.
   const line = (candidates.find(({ above }) => !isStacked || above >= 0) ?? candidates[0])?.line;
-  return line && { time, value: String(line.values[idx]), labels: line.labels, color: line.color };
+  return (
+    line && {
+      time,
+      value: (line.query ? `${line.query}: ` : '') + line.values[idx],
+      labels: line.labels,
+      color: line.color,
+    }
+  );
 }

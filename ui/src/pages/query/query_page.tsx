@@ -4,7 +4,8 @@ import './query.css';
 import { Button, NativeSelect } from '@mantine/core';
 import { Globe, Plus, RefreshCw } from 'lucide-react';
 import { useMemo, useRef, useState } from 'react';
-import { RequestNotices } from '../../components/feedback.tsx';
+import { useDefaultRange } from '../../api/oldest_sample.ts';
+import { Loading, RequestNotices } from '../../components/feedback.tsx';
 import { PageHeader } from '../../components/layout.tsx';
 import { parseDuration, timeZoneNames } from '../../lib/time.ts';
 import { browserTimeZone, updateUrl, useParam, useTimeZone, useUrlParams } from '../../lib/url_state.ts';
@@ -12,6 +13,7 @@ import { useDashboard } from '../dashboards/stored.ts';
 import { emptyPanel, type Panel, readPanels, writePanels } from './panel_state.ts';
 import { type PanelHandle, QueryPanel } from './query_panel.tsx';
 import { SaveDashboard } from './save_dashboard.tsx';
+import { InvalidLinkTimes } from './time_controls.tsx';
 
 const refreshOptions = [
   { value: '', label: 'No refresh' },
@@ -19,13 +21,16 @@ const refreshOptions = [
 ];
 const timeZones = [browserTimeZone, 'UTC', ...timeZoneNames()];
 
-function changePanels(change: (panels: Panel[]) => Panel[], push = true) {
-  updateUrl((params) => writePanels(params, change(readPanels(params))), push);
+export default function QueryPage() {
+  const recentMs = parseDuration(useDefaultRange('1h') ?? '');
+  return recentMs ? <Panels recentMs={recentMs} /> : <Loading />;
 }
 
-export default function QueryPage() {
+function Panels({ recentMs }: { recentMs: number }) {
+  const changePanels = (change: (panels: Panel[]) => Panel[], push = true) =>
+    updateUrl((next) => writePanels(next, change(readPanels(next, recentMs)), recentMs), push);
   const params = useUrlParams();
-  const panels = useMemo(() => readPanels(params), [params]);
+  const panels = useMemo(() => readPanels(params, recentMs), [params, recentMs]);
   const [zone, setZone] = useTimeZone();
   const [refresh, setRefresh] = useParam('refresh');
   const refreshMs = refreshOptions.some(({ value }) => value === refresh)
@@ -75,6 +80,7 @@ export default function QueryPage() {
           />
         )}
       </PageHeader>
+      <InvalidLinkTimes params={/^g\d+\.(end|moment)_input$/} />
       <RequestNotices query={edited} what="the dashboard to edit" />
       {params.get('g0.tab') === '1' && <AlertsOfExpression expr={params.get('g0.expr') ?? ''} />}
       {panels.map((panel, index) => (
@@ -95,7 +101,10 @@ export default function QueryPage() {
         />
       ))}
       <div>
-        <Button leftSection={<Plus />} onClick={() => changePanels((all) => [...all, emptyPanel])}>
+        <Button
+          leftSection={<Plus />}
+          onClick={() => changePanels((all) => [...all, { ...emptyPanel, rangeMs: recentMs }])}
+        >
           Add panel
         </Button>
       </div>

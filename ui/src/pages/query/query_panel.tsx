@@ -1,38 +1,21 @@
 import { Button, Group, Loader, SegmentedControl } from '@mantine/core';
 import { useMutation } from '@tanstack/react-query';
-import {
-  BellPlus,
-  Download,
-  History,
-  ListPlus,
-  ListTree,
-  Play,
-  ScanSearch,
-  WandSparkles,
-  X,
-} from 'lucide-react';
-import { type Ref, useDeferredValue, useImperativeHandle, useMemo, useRef, useState } from 'react';
+import { BellPlus, History, ListPlus, ListTree, Play, ScanSearch, WandSparkles, X } from 'lucide-react';
+import { type Ref, useImperativeHandle, useMemo, useRef, useState } from 'react';
 import { Link, useLocation } from 'wouter';
 import { post } from '../../api/client.ts';
-import type { Series } from '../../api/types.ts';
-import { FilterInput, IconButton } from '../../components/controls.tsx';
+import { useRuleVerb } from '../../api/session.ts';
+import { IconButton } from '../../components/controls.tsx';
 import { Loading, Notice, Warnings } from '../../components/feedback.tsx';
-import { download } from '../../lib/download.ts';
 import { changesLink, targetFilter } from '../../lib/explore_links.ts';
-import { formatCount, formatSeconds } from '../../lib/format.ts';
-import { compileFilter } from '../../lib/matchers.ts';
 import { alertEditorLink } from '../../lib/url_state.ts';
 import { commonLabels } from '../alerts/merge_alerts.ts';
-import { toCsv } from './csv.ts';
 import { Editor, type EditorHandle } from './editor.tsx';
-import { EmptyReason } from './empty_reason.tsx';
 import { Examples } from './examples.tsx';
-import { Explain } from './explain.tsx';
-import { Graph, GraphOptions } from './graph.tsx';
 import { HistoryDrawer, useHistory } from './history.tsx';
 import { MetricsExplorer } from './metrics_explorer.tsx';
-import { expressionsOf, isInstant, type Panel, timeGrid } from './panel_state.ts';
-import { ResultTable } from './result_table.tsx';
+import { CanceledNotice, Result } from './panel_result.tsx';
+import { type Panel, queryName, timeGrid } from './panel_state.ts';
 import { TimeControls } from './time_controls.tsx';
 import { type PanelProps, type PanelResult, usePanelQuery } from './use_panel_query.ts';
 import { ruleGrid, useBuiltIns } from './variables.ts';
@@ -59,7 +42,8 @@ export function QueryPanel({
   const [drawer, setDrawer] = useState<'metrics' | 'history'>();
   const [, navigate] = useLocation();
   const history = useHistory();
-  const { query, cancel } = usePanelQuery(panel, refreshMs);
+  const create = useRuleVerb('Create');
+  const { query, isCanceled, cancel } = usePanelQuery(panel, refreshMs);
   const typed = () => editor.current?.text() ?? '';
   const moreEditors = useRef<(EditorHandle | null)[]>([]);
   const typedMore = () => panel.more.map((text, at) => moreEditors.current[at]?.text() ?? text);
@@ -101,6 +85,7 @@ export function QueryPanel({
     <section className="card query-panel">
       {panel.title && <h2>{panel.title}</h2>}
       <Group gap={8} align="start">
+        {panel.more.length > 0 && <b className="query-name">{queryName(0)}</b>}
         <Editor
           ref={editor}
           expr={panel.expr}
@@ -126,6 +111,7 @@ export function QueryPanel({
       </Group>
       {panel.more.map((text, at) => (
         <Group key={`${panel.more.length} ${at}`} gap={8} align="start" wrap="nowrap">
+          <b className="query-name">{queryName(at + 1)}</b>
           <Editor
             ref={(handle) => {
               moreEditors.current[at] = handle;
@@ -137,7 +123,7 @@ export function QueryPanel({
             onRun={() => run(typed())}
           />
           <IconButton
-            label={`Remove query ${at + 2}`}
+            label={`Remove query ${queryName(at + 1)}`}
             icon={X}
             onClick={() => changeMore(typedMore().toSpliced(at, 1))}
           />
@@ -151,9 +137,9 @@ export function QueryPanel({
             value={panel.tab}
             onChange={(tab) => run(typed(), { tab })}
           />
-          {panel.expr && (
+          {query.isEnabled && (
             <Button size="xs" leftSection={<BellPlus />} onClick={createAlert}>
-              Create alert
+              {create} alert
             </Button>
           )}
           {panel.tab === 'graph' && query.data && <ChangesButton panel={panel} result={query.data} />}
@@ -177,13 +163,11 @@ export function QueryPanel({
       )}
       {!query.isEnabled && <Examples onPick={run} />}
       {query.isLoading && <Loading />}
+      {isCanceled && <CanceledNotice result={query.data} />}
       <Warnings {...query.data} />
-      {query.data &&
-        (panel.tab === 'explain' ? (
-          <Explain data={query.data.data} />
-        ) : (
-          <Result panel={panel} onChange={onChange} result={query.data} />
-        ))}
+      {query.data && (
+        <Result panel={panel} onChange={onChange} result={query.data} isOutdated={query.isPlaceholderData} />
+      )}
       <MetricsExplorer opened={drawer === 'metrics'} onClose={() => setDrawer(undefined)} onPick={insert} />
       <HistoryDrawer opened={drawer === 'history'} onClose={() => setDrawer(undefined)} onPick={run} />
     </section>
@@ -204,55 +188,5 @@ function ChangesButton({ panel: { rangeMs, endMs }, result }: { panel: Panel; re
     >
       What changed?
     </Button>
-  );
-}
-
-/** Excel reads UTF-8 only after a byte order mark. */
-const downloadCsv = (series: Series[]) =>
-  download('query.csv', 'text/csv;charset=utf-8', `\uFEFF${toCsv(series)}`);
-
-function Result({ panel, onChange, result }: PanelProps & { result: PanelResult }) {
-  const filter = useDeferredValue(panel.filter);
-  const series = useMemo(() => {
-    const matches = compileFilter(filter);
-    return result.series.filter(({ metric }) => matches(metric));
-  }, [result, filter]);
-  if (result.series.length === 0) {
-    const { grid, exprs } = result;
-    const use = (at: number, text: string) => {
-      const [expr = '', ...more] = expressionsOf(panel).with(at, text);
-      onChange({ expr, more });
-    };
-    return exprs.map((expr, at) => (
-      <EmptyReason
-        key={at}
-        expr={expr}
-        times={isInstant(panel) ? { time: grid.end } : grid}
-        onUse={(text) => use(at, text)}
-      />
-    ));
-  }
-  return (
-    <>
-      <Group gap="8px 14px" fz="sm">
-        <FilterInput
-          label="Filter series"
-          example={'job="node"'}
-          value={panel.filter}
-          onChange={(text) => onChange({ filter: text })}
-        />
-        {panel.tab === 'graph' && <GraphOptions panel={panel} onChange={onChange} />}
-        <span className="muted" role="status">
-          {filter && `${formatCount(series.length)} of `}
-          {formatCount(result.series.length)} series · {formatSeconds(result.seconds)}
-        </span>
-        <IconButton label="Export CSV" icon={Download} onClick={() => downloadCsv(series)} />
-      </Group>
-      {panel.tab === 'graph' ? (
-        <Graph panel={panel} onChange={onChange} series={series} result={result} />
-      ) : (
-        <ResultTable series={series} />
-      )}
-    </>
   );
 }

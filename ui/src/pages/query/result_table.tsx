@@ -1,6 +1,6 @@
 import { Group } from '@mantine/core';
 import type { Histogram, Labels, Series } from '../../api/types.ts';
-import { type Column, DataTable } from '../../components/data_table.tsx';
+import { type Column, DataTable, textColumn } from '../../components/data_table.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
 import { formatValue } from '../../lib/format.ts';
 import { seriesName } from '../../lib/matchers.ts';
@@ -28,13 +28,15 @@ const columns: Column<Series>[] = [
   },
 ];
 
+const withQueries = [textColumn<Series>('Query', ({ query = '' }) => query, 60), ...columns];
+
 export function ResultTable({ series }: { series: Series[] }) {
   return (
     <Card>
       <DataTable
         label="Query result"
         rows={series}
-        columns={columns}
+        columns={series[0]?.query ? withQueries : columns}
         maxHeight="max(400px, 100dvh - 330px)"
       />
     </Card>

@@ -3,6 +3,7 @@ import { Button, Group, Modal, NativeSelect, Stack, TextInput } from '@mantine/c
 import { LayoutDashboard } from 'lucide-react';
 import { useState } from 'react';
 import type { Fields } from '../../../../src/server/dashboards/index.ts';
+import { useMay } from '../../api/session.ts';
 import { Notice } from '../../components/feedback.tsx';
 import { useParam } from '../../lib/url_state.ts';
 import type { CatalogEntry } from '../dashboards/catalog.ts';
@@ -34,7 +35,7 @@ const randomUid = () =>
 
 export function SaveDashboard({ onOpen, ...props }: Props & { onOpen: () => void }) {
   const [isOpen, setOpen] = useState(false);
-  const label = props.original ? 'Save dashboard' : 'Save as dashboard';
+  const label = `${useMay('editor') ? 'Save' : 'Export'} ${props.original ? 'dashboard' : 'as dashboard'}`;
   const open = () => {
     onOpen();
     setOpen(true);

@@ -1,8 +1,9 @@
 import { Checkbox, CloseButton, Group } from '@mantine/core';
 import { ChevronLeft, ChevronRight, ZoomIn, ZoomOut } from 'lucide-react';
 import { CommitInput, IconButton } from '../../components/controls.tsx';
+import { Notice } from '../../components/feedback.tsx';
 import { formatDuration, formatTime, parseDuration, parseTime } from '../../lib/time.ts';
-import { useTimeZone } from '../../lib/url_state.ts';
+import { useTimeZone, useUrlParams } from '../../lib/url_state.ts';
 import { emptyPanel, isInstant, timeGrid } from './panel_state.ts';
 import type { PanelProps } from './use_panel_query.ts';
 
@@ -18,6 +19,16 @@ const labeled = (label: string) => ({
   leftSectionPointerEvents: 'none' as const,
 });
 
+/** The panels cannot show a time that they cannot read, so they show the present. */
+export function InvalidLinkTimes({ params }: { params: RegExp }) {
+  const texts = [...useUrlParams()].flatMap(([name, text]) =>
+    params.test(name) && text !== '' && parseTime(text, 'UTC') === undefined ? text : [],
+  );
+  return [...new Set(texts)].map((text) => (
+    <Notice key={text} tone="bad" title={`The link's time ${text} is invalid; showing the present instead`} />
+  ));
+}
+
 export function TimeControls({ panel, onChange, hasStep = true }: PanelProps & { hasStep?: boolean }) {
   const [zone] = useTimeZone();
   const { rangeMs, endMs, stepMs } = panel;
@@ -26,7 +37,7 @@ export function TimeControls({ panel, onChange, hasStep = true }: PanelProps & {
   const commit = (field: 'rangeMs' | 'stepMs' | 'endMs') => (text: string) => {
     const value = field === 'endMs' ? parseTime(text, zone) : parseDuration(text);
     if (value === undefined && text !== '')
-      return field === 'endMs' ? 'Use YYYY-MM-DD hh:mm:ss' : 'Use 30s, 5m, 2h…';
+      return field === 'endMs' ? 'Enter a valid date: YYYY-MM-DD hh:mm:ss' : 'Use 30s, 5m, 2h…';
     onChange({ [field]: value ?? emptyPanel[field] });
     return undefined;
   };

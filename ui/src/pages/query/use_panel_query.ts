@@ -1,8 +1,8 @@
 import { useQuery, useQueryClient } from '@tanstack/react-query';
-import { post } from '../../api/client.ts';
+import { type Envelope, post } from '../../api/client.ts';
 import type { Labels, QueryData, Series } from '../../api/types.ts';
 import type { Exemplar } from './chart_data.ts';
-import { expressionsOf, isInstant, type Panel, type TimeGrid, timeGrid } from './panel_state.ts';
+import { isInstant, type Panel, queriesOf, queryName, type TimeGrid, timeGrid } from './panel_state.ts';
 import { useBuiltIns } from './variables.ts';
 
 export interface PanelProps {
@@ -35,66 +35,79 @@ async function fetchExemplars(
   );
 }
 
+/** One query of a panel, with its response or its error. */
+export interface Outcome extends Partial<Envelope<QueryData>> {
+  /** The position of its editor. */
+  at: number;
+  /** A panel's only query has no name. */
+  name?: string;
+  /** The expression as it was sent, with its variables replaced. */
+  expr: string;
+  series: Series[];
+  exemplars: Exemplar[];
+  error?: string;
+}
+
+/** A query that fails does not hide the results of the others. */
 async function execute(panel: Panel, withBuiltIns: ReturnType<typeof useBuiltIns>, signal: AbortSignal) {
-  const { expr: query, tab, endMs } = panel;
+  const { tab, endMs } = panel;
   const startedMs = performance.now();
   const grid = timeGrid(panel, Date.now());
-  const exprs = await Promise.all(expressionsOf(panel).map((text) => withBuiltIns(text, grid)));
-  const [first = '', ...more] = exprs;
+  const queries = queriesOf(panel);
   const explain = tab === 'explain' ? { explain: 'true', stats: 'true' } : {};
-  const run = (text: string) =>
-    isInstant(panel)
-      ? post<QueryData>('query', { query: text, time: endMs && endMs / 1000, ...explain }, signal)
-      : post<QueryData>('query_range', { query: text, ...grid, ...explain }, signal);
-  const [response, others, exemplars] = await Promise.all([
-    run(first),
-    Promise.all(tab === 'explain' ? [] : more.map(run)),
-    tab === 'graph' && panel.showExemplars ? fetchExemplars(first, grid, signal) : [],
-  ]);
-  const all = [response, ...others];
-  // Several expressions may return the same labels, so each series names its own.
-  const tagged = (one: Series, at: number) => ({
-    ...one,
-    metric: { ...one.metric, __query__: String(at + 1) },
-  });
+  const run = async ({ text, at }: (typeof queries)[number]): Promise<Outcome> => {
+    const expr = await withBuiltIns(text, grid);
+    const name = queries.length > 1 ? queryName(at) : undefined;
+    try {
+      const [response, exemplars] = await Promise.all([
+        isInstant(panel)
+          ? post<QueryData>('query', { query: expr, time: endMs && endMs / 1000, ...explain }, signal)
+          : post<QueryData>('query_range', { query: expr, ...grid, ...explain }, signal),
+        tab === 'graph' && panel.showExemplars ? fetchExemplars(expr, grid, signal) : [],
+      ]);
+      const series = seriesOf(response.data);
+      if (name) for (const one of series) one.query = name;
+      return { ...response, at, name, expr, series, exemplars };
+    } catch (error) {
+      // If the only query fails, a refresh keeps the previous result.
+      if (signal.aborted || !name) throw error;
+      return { at, name, expr, series: [], exemplars: [], error: (error as Error).message };
+    }
+  };
+  const outcomes = await Promise.all(queries.map(run));
+  const series = outcomes.flatMap((one) => one.series);
   return {
-    ...response,
-    warnings: [...new Set(all.flatMap(({ warnings = [] }) => warnings))],
-    infos: [...new Set(all.flatMap(({ infos = [] }) => infos))],
-    query,
-    /** The expressions as they were sent, with their variables replaced. */
-    exprs,
-    tab,
+    outcomes,
+    warnings: [...new Set(outcomes.flatMap(({ warnings = [] }) => warnings))],
+    infos: [...new Set(outcomes.flatMap(({ infos = [] }) => infos))],
+    exprs: outcomes.map(({ expr }) => expr),
+    subject: subjectOf(panel),
     grid,
-    exemplars,
-    series: all.flatMap(({ data }, at) =>
-      others.length === 0 ? seriesOf(data) : seriesOf(data).map((one) => tagged(one, at)),
-    ),
+    /** An instant query without a time is evaluated by the node's clock. */
+    instant: isInstant(panel) ? (series[0]?.value?.[0] ?? grid.end) : undefined,
+    exemplars: outcomes.flatMap(({ exemplars }) => exemplars),
+    series,
     seconds: (performance.now() - startedMs) / 1000,
   };
 }
 
+/** A result stays on screen while one with the same subject loads for another time. */
+const subjectOf = (panel: Panel) => JSON.stringify([queriesOf(panel), panel.tab]);
+
 export function usePanelQuery(panel: Panel, refreshMs?: number) {
-  const { expr, tab, rangeMs, endMs, stepMs, showExemplars } = panel;
+  const { rangeMs, endMs, stepMs, showExemplars } = panel;
   const client = useQueryClient();
   const withBuiltIns = useBuiltIns();
-  const queryKey = [
-    'panel',
-    expressionsOf(panel),
-    tab,
-    rangeMs,
-    endMs,
-    stepMs,
-    showExemplars,
-    isInstant(panel),
-  ];
+  const subject = subjectOf(panel);
+  const queryKey = ['panel', subject, rangeMs, endMs, stepMs, showExemplars, isInstant(panel)];
   const query = useQuery<PanelResult>({
     queryKey,
     queryFn: ({ signal }) => execute(panel, withBuiltIns, signal),
-    enabled: expr.trim() !== '',
+    enabled: queriesOf(panel).length > 0,
     refetchInterval: refreshMs,
     gcTime: 0,
-    placeholderData: (previous) => (previous?.query === expr && previous.tab === tab ? previous : undefined),
+    placeholderData: (previous) => (previous?.subject === subject ? previous : undefined),
   });
-  return { query, cancel: () => client.cancelQueries({ queryKey }) };
+  const isCanceled = query.isEnabled && !query.isFetching && (query.isPending || query.isPlaceholderData);
+  return { query, isCanceled, cancel: () => client.cancelQueries({ queryKey }) };
 }

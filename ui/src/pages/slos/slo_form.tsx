@@ -13,7 +13,7 @@ import {
   postAs,
   postJson,
 } from '../../api/client.ts';
-import { useApi } from '../../api/hooks.ts';
+import { useApi, useFeatures } from '../../api/hooks.ts';
 import { useMay, useSession } from '../../api/session.ts';
 import type { Series } from '../../api/types.ts';
 import { Loaded, Notice } from '../../components/feedback.tsx';
@@ -129,7 +129,7 @@ export function SloForm({ onSaved }: { onSaved: (warnings: string[]) => void }) 
   const draft = { ...blank, labels, days: String(Math.max(7, Math.min(30, keptDays))), ...typed };
   const [previewed, setPreviewed] = useState<Partial<Draft>>();
   const owner = { tenant: useParam('tenant')[0] || undefined, team: team || undefined };
-  const hasApi = useApi<{ api?: { rules_api?: boolean } }>('features').data?.data.api?.rules_api;
+  const hasApi = useFeatures().data?.data.api?.rules_api;
   const maySave = useMay('editor') && hasApi;
   const client = useQueryClient();
   const preview = useSloPreview(draft, owner, previewed === typed);
@@ -192,7 +192,8 @@ export function SloForm({ onSaved }: { onSaved: (warnings: string[]) => void }) 
               {Number.isFinite(failed) && (
                 <p>
                   Of the requests in the last {draft.days} days, <b>{formatInUnit(1 - failed, 'ratio', 5)}</b>{' '}
-                  succeeded. Budget: <b>{formatBudget(1 - failed / (1 - Number(draft.objective) / 100))}</b>.
+                  succeeded. Budget:{' '}
+                  <b>{formatBudget(failed === 0 ? 1 : 1 - failed / (1 - Number(draft.objective) / 100))}</b>.
                 </p>
               )}
             </>

@@ -4,6 +4,7 @@ import { useState } from 'react';
 import { Link } from 'wouter';
 import { type Owner, ownerHeaders, request } from '../../api/client.ts';
 import { useApi } from '../../api/hooks.ts';
+import { useRuleVerb } from '../../api/session.ts';
 import type { Labels, Series } from '../../api/types.ts';
 import { ConfirmButton, FilterInput } from '../../components/controls.tsx';
 import {
@@ -22,6 +23,7 @@ import { compileFilter } from '../../lib/matchers.ts';
 import { pageLink, useParam } from '../../lib/url_state.ts';
 import { dashboardPath } from '../dashboards/catalog.ts';
 import { sloDashboardUid } from '../dashboards/slo_warnings.tsx';
+import { parseValue } from '../query/chart_data.ts';
 import { SloForm } from './slo_form.tsx';
 
 interface Slo extends Owner {
@@ -42,14 +44,14 @@ const metrics = {
   days: 'slo:time_period:days',
 };
 
-/** An SLO with several series counts as its worst one. A missing figure is infinite. */
+/** An SLO with several series counts as its worst one. A missing figure counts as infinitely good. */
 function withFigures(slo: Slo, series: Series[] = []) {
   const isOwn = compileFilter(slo.selector);
   const values = (name: string) =>
     series
       .filter(({ metric }) => metric['__name__'] === name && isOwn(metric))
-      .map(({ value }) => Number(value?.[1]))
-      .filter(Number.isFinite);
+      .map(({ value }) => parseValue(value?.[1] ?? 'NaN'))
+      .filter((value) => !Number.isNaN(value));
   const [[objective], [days]] = [values(metrics.objective), values(metrics.days)];
   return {
     ...slo,
@@ -66,6 +68,7 @@ export default function SlosPage() {
   const figures = useApi<{ result: Series[] }>('query', { query }, { refreshMs: 10_000 });
   const [filter, setFilter] = useParam('filter');
   const [form, setForm] = useParam('new');
+  const title = `${useRuleVerb('New')} objective`;
   const [saved, setSaved] = useState<string[]>([]);
   const byId = Map.groupBy(figures.data?.data.result ?? [], ({ metric }) => metric['sloth_id']);
   const [slos, matches] = [list.data?.data.slos ?? [], compileFilter(filter)];
@@ -77,7 +80,7 @@ export default function SlosPage() {
     <>
       <PageHeader title="SLOs" description="Service level objectives, with the least error budget first.">
         <Button leftSection={<Plus />} onClick={() => setForm('1')}>
-          New objective
+          {title}
         </Button>
       </PageHeader>
       <Warnings warnings={saved.filter((text) => !slos.some(({ warnings }) => warnings.includes(text)))} />
@@ -107,12 +110,7 @@ export default function SlosPage() {
           )
         }
       </Loaded>
-      <Drawer
-        opened={form !== ''}
-        onClose={() => setForm('')}
-        closeOnClickOutside={false}
-        title="New objective"
-      >
+      <Drawer opened={form !== ''} onClose={() => setForm('')} closeOnClickOutside={false} title={title}>
         <SloForm
           onSaved={(warnings) => {
             setSaved(warnings);
@@ -126,7 +124,7 @@ export default function SlosPage() {
 
 function Row({ slo }: { slo: ReturnType<typeof withFigures> }) {
   const { id, service, name, namespace, labels, objective, days, left, burnRate, warnings } = slo;
-  const hasData = Number.isFinite(left);
+  const hasData = left < Infinity;
   const tone = !hasData ? 'neutral' : left <= 0 ? 'bad' : left < 0.25 ? 'warn' : 'good';
   const path = `api/v1/slos/${encodeURIComponent(namespace)}/${encodeURIComponent(id)}`;
   return (
@@ -153,7 +151,7 @@ function Row({ slo }: { slo: ReturnType<typeof withFigures> }) {
         </p>
         <p className="muted">
           {objective !== undefined && `${formatInUnit(objective, 'ratio', 7)} over ${days} days · `}
-          {Number.isFinite(burnRate) && `burn rate ${formatValue(burnRate, 3)} · `}
+          {burnRate > -Infinity && `burn rate ${formatValue(burnRate, 3)} · `}
           {slo.source === 'api' ? 'namespace' : 'from'} {namespace}
         </p>
         {warnings.map((text) => (

@@ -1,7 +1,7 @@
 import { Button, CloseButton } from '@mantine/core';
 import { useQuery } from '@tanstack/react-query';
 import { Search } from 'lucide-react';
-import { Link } from 'wouter';
+import { Link, useLocation } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import { CommitInput } from '../../components/controls.tsx';
@@ -10,7 +10,7 @@ import { PageHeader, Stats } from '../../components/layout.tsx';
 import { RelativeTime } from '../../components/values.tsx';
 import { formatBytes, formatCount } from '../../lib/format.ts';
 import { selectorOf } from '../../lib/matchers.ts';
-import { useParam } from '../../lib/url_state.ts';
+import { pageLink, useParam } from '../../lib/url_state.ts';
 import { Drilldown, labelLink, valueLink } from './drilldown.tsx';
 import { Growth } from './growth.tsx';
 import { type Count, Ranking } from './ranking.tsx';
@@ -26,7 +26,10 @@ interface TsdbStatus {
 }
 
 export function CardinalityPage() {
-  const [match, setMatch] = useParam('match', '', { push: true });
+  const [match] = useParam('match');
+  const [, navigate] = useLocation();
+  const setMatch = (text: string) =>
+    navigate(text ? pageLink('/tsdb-status', { match: text }) : '/tsdb-status');
   const [label] = useParam('label');
   const selector = selectorOf(match, label);
   const commit = (text: string) => {

@@ -69,7 +69,12 @@ export function Drilldown({ selector, match, label }: { selector: string; match:
               </Loaded>
             </Stack>
             {[...new Set([label || 'instance', '__name__', 'job'])].map((name) => (
-              <SeriesByLabel key={name} selector={selector} match={match} label={name} />
+              <SeriesByLabel
+                key={name}
+                selector={selector}
+                match={label && name !== label ? selector : match}
+                label={name}
+              />
             ))}
           </div>
         </>
@@ -94,7 +99,7 @@ function SeriesByLabel({ selector, match, label }: { selector: string; match: st
               name: labelValue(series.metric, label),
               value: numberOf(series),
             }))}
-            link={(value) => valueLink(match || selector, label, value)}
+            link={(value) => valueLink(match, label, value)}
           />
         )}
       </Loaded>

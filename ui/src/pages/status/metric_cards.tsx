@@ -4,10 +4,11 @@ import { Link } from 'wouter';
 import { useApi } from '../../api/hooks.ts';
 import { useMay } from '../../api/session.ts';
 import type { Matcher } from '../../api/types.ts';
-import { Loaded } from '../../components/feedback.tsx';
+import { Loaded, Status } from '../../components/feedback.tsx';
 import { Card, ShowMore } from '../../components/layout.tsx';
 import { Yaml } from '../../components/values.tsx';
-import { dropRule } from '../../lib/drop_rule.ts';
+import { dropRule, isEquality, isPresence } from '../../lib/drop_rule.ts';
+import { plural } from '../../lib/format.ts';
 import { parseFilter } from '../../lib/matchers.ts';
 import { pageLink } from '../../lib/url_state.ts';
 import { type CatalogEntry, dashboardPath } from '../dashboards/catalog.ts';
@@ -19,13 +20,14 @@ interface RuleName {
   file: string;
 }
 
-interface Uses {
-  rules: RuleName[];
-  recordedBy: RuleName[];
-  dashboards: CatalogEntry[];
-}
+/** The field is set only in the response to a request with a label. */
+type Use<T> = T & { namesLabel?: boolean };
 
-const isEquality = ({ isEqual, isRegex }: Matcher) => isEqual && !isRegex;
+interface Uses {
+  rules: Use<RuleName>[];
+  recordedBy: RuleName[];
+  dashboards: Use<CatalogEntry>[];
+}
 
 /** Metric relabeling does not see the series that a scrape or an alert adds about itself. */
 const generated =
@@ -35,13 +37,14 @@ const generated =
 export function MetricCards({ selector }: { selector: string }) {
   const { matchers } = parseFilter(selector);
   const metric = matchers.find((one) => one.name === '__name__' && isEquality(one))?.value;
-  const query = useApi<Uses>('status/metric_uses', { metric }, { enabled: Boolean(metric) });
+  const label = matchers.findLast(isPresence)?.name;
+  const query = useApi<Uses>('status/metric_uses', { metric, label }, { enabled: Boolean(metric) });
   if (!metric) return null;
   return (
     <Loaded query={query} what="the uses of the metric">
       {(uses) => (
         <div className="columns">
-          <UsedBy {...uses} />
+          <UsedBy {...uses} label={label} />
           <Card title={matchers.length > 1 ? 'Drop these series' : 'Drop this metric'} padded>
             <Stack gap="xs" fz="sm">
               {uses.recordedBy.slice(0, 1).map((rule) => (
@@ -50,11 +53,11 @@ export function MetricCards({ selector }: { selector: string }) {
                   change or delete the rule.
                 </p>
               ))}
-              {matchers.every(isEquality) ? (
+              {matchers.every((one) => isEquality(one) || isPresence(one)) ? (
                 <DropLines labels={matchers} isGenerated={generated.test(metric)} />
               ) : (
                 <p>
-                  To get the configuration, use only <code>=</code> in the selector.
+                  To get the configuration, use only <code>=</code> and <code>!=""</code> in the selector.
                 </p>
               )}
             </Stack>
@@ -98,27 +101,45 @@ function RuleLink({ name, group, file }: RuleName) {
   );
 }
 
-function UsedBy({ rules, dashboards }: Uses) {
+const namingFirst = <T,>(uses: Use<T>[]) =>
+  uses.toSorted((a, b) => Number(b.namesLabel) - Number(a.namesLabel) || 0);
+
+function UsedBy({ rules, dashboards, label }: Uses & { label?: string }) {
   const seesAll = useMay('unrestricted');
+  const all = [...rules, ...dashboards];
+  const naming = all.filter(({ namesLabel }) => namesLabel).length;
+  const mark = <Status tone="warn">names {label}</Status>;
   return (
     <Card title="Used by" padded>
       <Stack gap="xs" fz="sm" style={{ overflowWrap: 'anywhere' }}>
-        <ShowMore items={rules} first={6}>
+        {all[0]?.namesLabel !== undefined && (
+          <p>
+            <b>
+              {naming === 0
+                ? 'No rule or dashboard names'
+                : plural(naming, 'rule or dashboard names', 'rules or dashboards name')}{' '}
+              the label {label}.
+            </b>{' '}
+            All of these read the metric, so their sums may include the series that you drop.
+          </p>
+        )}
+        <ShowMore items={namingFirst(rules)} first={6}>
           {(rule, at) => (
             <p key={at}>
-              {rule.type === 'alerting' ? 'Alert' : 'Recording rule'} <RuleLink {...rule} />
+              {rule.type === 'alerting' ? 'Alert' : 'Recording rule'} <RuleLink {...rule} />{' '}
+              {rule.namesLabel && mark}
             </p>
           )}
         </ShowMore>
-        <ShowMore items={dashboards} first={6}>
-          {({ uid, title, stored }) => (
+        <ShowMore items={namingFirst(dashboards)} first={6}>
+          {({ uid, title, stored, namesLabel }) => (
             <p key={uid}>
               Dashboard <Link href={dashboardPath(uid)}>{title}</Link>
-              {stored?.owner && <span className="muted"> of {stored.owner}</span>}
+              {stored?.owner && <span className="muted"> of {stored.owner}</span>} {namesLabel && mark}
             </p>
           )}
         </ShowMore>
-        {rules.length + dashboards.length === 0 && <p>No rule or dashboard names this metric.</p>}
+        {all.length === 0 && <p>No rule or dashboard names this metric.</p>}
         <p className="muted">
           Not listed: dashboards that only Grafana has{seesAll ? '' : ', and what you may not see'}.
         </p>

@@ -36,7 +36,7 @@ export function RelabelingButton({ target }: { target: DiscoveredTarget }) {
   if (!useMay('unrestricted')) return null;
   return (
     <button type="button" className="link" onClick={() => open(targetId(target))}>
-      {target.labels ? 'Relabeling' : 'Why dropped?'}
+      {target.labels ? 'Relabeling' : target.error ? 'Why invalid?' : 'Why dropped?'}
     </button>
   );
 }
@@ -62,7 +62,11 @@ export function RelabelingDrawer({ targets }: { targets?: DiscoveredTarget[] }) 
   );
 }
 
-function Relabeling({ target: { scrapePool, discoveredLabels, labels } }: { target: DiscoveredTarget }) {
+function Relabeling({
+  target: { scrapePool, discoveredLabels, labels, error },
+}: {
+  target: DiscoveredTarget;
+}) {
   const query = useApi<{ steps: Step[] }>('targets/relabel_steps', {
     scrapePool,
     labels: JSON.stringify(discoveredLabels),
@@ -74,6 +78,11 @@ function Relabeling({ target: { scrapePool, discoveredLabels, labels } }: { targ
   const dropping = steps[dropIndex];
   return (
     <Stack gap="sm">
+      {error && (
+        <Notice tone="bad" title="Invalid after relabeling">
+          {error}
+        </Notice>
+      )}
       {dropping && (
         <Notice tone="warn" title={`Dropped by rule ${dropIndex + 1} of ${steps.length}`}>
           {dropReason(dropping, inputOf(dropIndex))}

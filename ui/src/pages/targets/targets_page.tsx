@@ -17,6 +17,7 @@ import { updateUrl, useParam, useUrlParams } from '../../lib/url_state.ts';
 import { FindingsBox } from '../findings/findings_box.tsx';
 import { useFindings } from '../findings/use_findings.ts';
 import { DropRule } from './drop_rule.tsx';
+import { InvalidTargets } from './invalid_targets.tsx';
 import { PoolSelect } from './pool_select.tsx';
 import { RelabelingButton, RelabelingDrawer } from './relabeling.tsx';
 
@@ -107,6 +108,7 @@ export function TargetsPage() {
         description="Everything that the cluster scrapes. Targets that are down come first."
       />
       <FindingsBox query={findings} isOnTargets />
+      <InvalidTargets />
       <div className="toolbar">
         <FilterInput label="Filter targets" example={'job="node"'} value={filter} onChange={setFilter} />
         <PoolSelect />

@@ -77,22 +77,25 @@ export const schemas: Readonly<Record<string, Schema>> = {
   ),
   Metadata: mapOf(listOf(fields(metadata))),
   TargetMetadata: listOf(fields({ target: labels, ...metadata }, { metric: text })),
-  Targets: fields({
-    activeTargets: listOf(
-      fields(
-        {
-          ...each('discoveredLabels labels', labels),
-          ...each('scrapePool scrapeUrl globalUrl lastError scrapeInterval scrapeTimeout', text),
-          lastScrape: time,
-          lastScrapeDuration: number,
-          health: oneOfTexts('up', 'down', 'unknown'),
-        },
-        { node, ...each('fetchedBy fetchReason', text) },
+  Targets: fields(
+    {
+      activeTargets: listOf(
+        fields(
+          {
+            ...each('discoveredLabels labels', labels),
+            ...each('scrapePool scrapeUrl globalUrl lastError scrapeInterval scrapeTimeout', text),
+            lastScrape: time,
+            lastScrapeDuration: number,
+            health: oneOfTexts('up', 'down', 'unknown'),
+          },
+          { node, ...each('fetchedBy fetchReason', text) },
+        ),
       ),
-    ),
-    droppedTargets: listOf(fields({ discoveredLabels: labels, scrapePool: text })),
-    droppedTargetCounts: { type: ['object', 'null'], additionalProperties: integer },
-  }),
+      droppedTargets: listOf(fields({ discoveredLabels: labels, scrapePool: text })),
+      droppedTargetCounts: { type: ['object', 'null'], additionalProperties: integer },
+    },
+    { invalidTargets: listOf(fields({ discoveredLabels: labels, ...each('scrapePool error', text) })) },
+  ),
   RelabelSteps: fields({ steps: listOf(fields({ rule: { type: 'object' }, output: labels, keep: flag })) }),
   Alert: fields(
     { ...each('labels annotations', labels), ...each('state value', text) },

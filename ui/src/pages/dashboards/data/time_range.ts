@@ -26,8 +26,10 @@ const unitNames: Record<string, string> = {
   y: 'year',
 };
 
-export const boundText = (text: string, zone: string) =>
-  /^\d{11,14}$/.test(text) ? formatTime(Number(text), zone) : text;
+export function boundText(text: string, zone: string): string {
+  const timeMs = /^\d{11,14}$|Z$/.test(text) ? parseBound(text, false, zone, 0) : undefined;
+  return timeMs === undefined ? text : formatTime(timeMs, zone);
+}
 
 export function rangeText(from: string, to: string, zone: string): string {
   const [, count, unit = ''] = (to === 'now' && /^now-(\d+)([smhdwMy])$/.exec(from)) || [];
