@@ -11,6 +11,7 @@ import {
   type Clock,
   collectAfterRead,
   hurryLongWork,
+  limitInputs,
   type MemoryClass,
   type MemoryUse,
   marginBytes,
@@ -143,7 +144,7 @@ export interface MemorySettings {
   readonly layout: { readonly workers: number };
 }
 
-/** The account of the control thread, or of the worker with that index. Undefined without a memory limit. */
+/** The account of the control thread, or of the worker with that index. It also limits the thread's inputs. Undefined without a memory limit. */
 export function memoryAccount(
   { memoryLimitBytes, isMemoryShared, readLedger: table }: MemorySettings,
   thread: 'control' | number,
@@ -152,7 +153,9 @@ export function memoryAccount(
   if (memoryLimitBytes === undefined) return undefined;
   const readFreeBytes = isMemoryShared === true ? freeMemoryBytes : undefined;
   const row = table && { table, row: thread === 'control' ? 0 : thread + 1 };
-  return new MemoryAccount(memoryLimitBytes, clock, processMemory, readFreeBytes, row);
+  const account = new MemoryAccount(memoryLimitBytes, clock, processMemory, readFreeBytes, row);
+  limitInputs(bodyMemory(account).bodyBytesMax, (bytes) => account.reserveInput(bytes));
+  return account;
 }
 
 /** Memory that a thread holds but can do without. */
@@ -191,6 +194,8 @@ export class MemoryAccount implements MemoryUse {
   #queryGarbageBytes = 0;
   /** What `discard` has been told since the last such collection. */
   #discardedBytes = 0;
+  /** What `reserveInput` has added to the ledger. */
+  #inputBytes = 0;
   #discardTimer: Timer | undefined;
   #trimTimer: Timer | undefined;
   #watchTimer: Timer | undefined;
@@ -290,6 +295,24 @@ export class MemoryAccount implements MemoryUse {
       this.#hurryQueries();
     }
     return refusal;
+  }
+
+  /**
+   * Decides by a new reading whether a large request or reply may become `bytes`. Other threads see them as pending
+   * until this one pauses, by when they are resident.
+   */
+  reserveInput(bytes: number): boolean {
+    const setPending = (pending: number): void => {
+      this.ledger.addPending(pending - this.#inputBytes);
+      this.#inputBytes = pending;
+    };
+    setPending(bytes);
+    queueMicrotask(() => setPending(0));
+    this.#read();
+    if (this.ledger.pendingBytes >= this.#room('spare') && this.#free()) this.#read();
+    // Only this thread can collect what the input leaves, and another one may need that memory next.
+    this.discard(bytes);
+    return this.ledger.pendingBytes < this.#room('essential');
   }
 
   /**

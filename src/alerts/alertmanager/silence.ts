@@ -2,7 +2,15 @@
  * The pure rules for the replicated set of silences: validation, states, edits (a change of scope expires the old
  * silence and creates a new one), and retention.
  */
-import { type Labels, Matcher, MatchType, matchesAll } from '../../lib/model/index.ts';
+import {
+  AnchoredRegex,
+  alertRepetitionsMax,
+  type Labels,
+  Matcher,
+  MatchType,
+  matchesAll,
+  RegexLimitError,
+} from '../../lib/model/index.ts';
 import { BadSilenceError, SilenceNotFoundError } from './errors.ts';
 import { type OnFault, rethrow } from './faults.ts';
 import { silenceSizeBytes } from './silence_size.ts';
@@ -133,6 +141,7 @@ function checkRequest(request: SilenceRequest, nowMs: number): void {
     try {
       if (!compileSilenceMatcher(matcher).matches('') || !matcher.isEqual) allMatchEmpty = false;
     } catch (cause) {
+      if (cause instanceof RegexLimitError) throw new BadSilenceError(cause.message, { cause });
       throw new BadSilenceError(`invalid regular expression ${JSON.stringify(matcher.value)}`, { cause });
     }
   }
@@ -179,7 +188,7 @@ export function putSilence(
   newId: () => string,
   { sizeBytesMax }: SilenceLimits = defaultSilenceLimits,
 ): SilenceChange {
-  checkRequest(request, nowMs);
+  AnchoredRegex.withBudget(alertRepetitionsMax, () => checkRequest(request, nowMs));
   const before = request.id === '' ? undefined : existing.get(request.id);
   if (request.id !== '' && before === undefined) throw new SilenceNotFoundError(request.id);
   if (before !== undefined && sameScope(before, request, nowMs)) {

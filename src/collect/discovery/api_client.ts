@@ -1,8 +1,14 @@
 /** Requests to a provider's HTTP API, with a deadline, a size limit, pacing and retries. */
 
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
-import { backoffMs, pause } from '../../lib/base/index.ts';
+import {
+  backoffMs,
+  errorText,
+  gunzipInput,
+  InputBudget,
+  InputLimitError,
+  parseJsonReply,
+  pause,
+} from '../../lib/base/index.ts';
 import type { HttpClientConfig } from '../../lib/config/index.ts';
 import {
   BodyBeginning,
@@ -29,7 +35,6 @@ const failedStatuses: readonly number[] = [500, 502, 503, 504];
 /** ECS throttles with status 400, EC2 with 503, and GCE and Hetzner Robot with 403. */
 const throttledText = /ThrottlingException|RequestLimitExceeded|rate_?limit_?exceeded/i;
 const poolLimits = { perOriginMax: 64, idleMs: 5 * 60_000, connectTimeoutMs: 10_000 };
-const gunzipAsync = promisify(gunzip);
 
 export interface ApiRequest {
   readonly url: string;
@@ -112,9 +117,10 @@ export class ApiClient {
   ): Promise<{ body: T; headers: Reply['headers'] }> {
     const { text, headers } = await this.request(request, signal);
     try {
-      return { body: JSON.parse(text) as T, headers };
+      return { body: parseJsonReply(text) as T, headers };
     } catch (cause) {
-      throw new ApiError(0, `${this.#describe(request)}: the response is not valid JSON`, { cause });
+      const reason = cause instanceof InputLimitError ? errorText(cause) : 'the response is not valid JSON';
+      throw new ApiError(0, `${this.#describe(request)}: ${reason}`, { cause });
     }
   }
 
@@ -140,7 +146,7 @@ export class ApiClient {
         throw error;
       },
     );
-    const received = new BodyBeginning(bodyBytesMax);
+    const received = new BodyBeginning(bodyBytesMax, new InputBudget('the response'));
     const result = await send(
       {
         url,
@@ -157,11 +163,10 @@ export class ApiClient {
       this.#config,
       await this.#pool,
     );
-    if (received.isCut) throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
-    const bytes =
-      result.headers['content-encoding'] === 'gzip'
-        ? await gunzipAsync(received.bytes, { maxOutputLength: bodyBytesMax })
-        : received.bytes;
+    let bytes = received.isCut ? undefined : received.bytes;
+    if (bytes !== undefined && result.headers['content-encoding'] === 'gzip')
+      bytes = await gunzipInput(bytes, 'the response', bodyBytesMax);
+    if (bytes === undefined) throw new Error(`the response is larger than ${bodyBytesMax} bytes`);
     return { ...result, text: bytes.toString() };
   }
 }
@@ -169,7 +174,7 @@ export class ApiClient {
 /** The message of a JSON error response, or else the start of its text. */
 function errorDetail(text: string): string {
   try {
-    const body = JSON.parse(text) as { message?: string; error?: { message?: string } };
+    const body = parseJsonReply(text) as { message?: string; error?: { message?: string } };
     return (body.message ?? body.error?.message ?? text).slice(0, errorLengthMax);
   } catch {
     return text

@@ -6,7 +6,18 @@
 
 import { hash } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import { atOnce, type Clock, endsStep, errorText, inSlices, Pace, type Steps } from '../../lib/base/index.ts';
+import {
+  atOnce,
+  type Clock,
+  checkJson,
+  endsStep,
+  errorText,
+  InputBudget,
+  InputLimitError,
+  inSlices,
+  Pace,
+  type Steps,
+} from '../../lib/base/index.ts';
 import { parseJson } from '../../lib/config/index.ts';
 import { isValidLabelName, Labels } from '../../lib/model/index.ts';
 import { BadTargetsError } from './errors.ts';
@@ -31,7 +42,7 @@ interface ListOrigin {
   readonly last: GroupList | undefined;
 }
 
-/** A long list takes seconds, so it is read in slices. Rejects with BadTargetsError. */
+/** A long list takes seconds, so it is read in slices. Rejects with BadTargetsError or InputLimitError. */
 export async function readGroupList(
   text: string,
   { source, label, syntax, last }: ListOrigin,
@@ -55,6 +66,9 @@ export function parseGroupList(text: string, syntax: Syntax): readonly ListedGro
   return atOnce(listSteps(text, syntax, (group) => group)).groups;
 }
 
+/** The memory of a group and of a target, until relabeling. */
+const bytesOf = { group: 1_000, target: 120 } as const;
+
 const digestOf = (text: string): string => hash('sha256', text, 'base64');
 
 function* listSteps<Group>(
@@ -63,20 +77,27 @@ function* listSteps<Group>(
   toGroup: (listed: ListedGroup) => Group,
   last?: GroupList<Group>,
 ): Steps<GroupList<Group>> {
-  function* parse(list: string, isWhole: boolean): Steps<Group[]> {
+  function* parse(list: string, isWhole: boolean, budget: InputBudget): Steps<Group[]> {
     // YAML values are slices of their text. Without a copy, each version of a file would live as long as one of its groups.
     if (syntax === 'yaml')
       return (isWhole ? parseYamlGroups(list) : yield* yamlGroupSteps(structuredClone(list))).map(toGroup);
     const groups: Group[] = [];
-    yield* jsonSteps(list, (listed) => groups.push(toGroup(listed)));
+    // A piece's JSON is garbage once its groups are built, so it has a budget of its own.
+    checkJson(list, new InputBudget(budget.subject), { copies: 4 });
+    yield* jsonSteps(list, (listed) => {
+      budget.take(bytesOf.group + listed.targets.length * bytesOf.target);
+      groups.push(toGroup(listed));
+    });
     return groups.slice();
   }
   function* read(pieces: Iterable<string>, isWhole: boolean): Steps<GroupList<Group>> {
     const groups: Group[] = [];
     const byDigest = new Map<string, readonly Group[]>();
+    const budget = new InputBudget('the list of targets');
     for (const piece of pieces) {
+      budget.take(piece.length);
       const digest = digestOf(piece);
-      const found = last?.byDigest.get(digest) ?? (yield* parse(piece, isWhole));
+      const found = last?.byDigest.get(digest) ?? (yield* parse(piece, isWhole, budget));
       byDigest.set(digest, found);
       for (const group of found) groups.push(group);
       yield;
@@ -87,7 +108,8 @@ function* listSteps<Group>(
   if (last?.byDigest.size === 1 && last.byDigest.has(digestOf(text))) return last;
   try {
     return yield* read(syntax === 'json' ? jsonPieces(text) : yamlPieces(text), false);
-  } catch {
+  } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     // A piece may use a YAML anchor of another piece, and an error must name its line in the whole text.
     return yield* read([text], true);
   }

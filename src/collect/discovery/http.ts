@@ -2,8 +2,7 @@
  * Targets behind a URL: a JSON list of groups, asked for again at an interval
  * (prometheus.io/docs/prometheus/latest/http_sd). An answer that is not one keeps the last good targets.
  */
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
+import { gunzipInput, InputBudget } from '../../lib/base/index.ts';
 import {
   BodyBeginning,
   type HttpConnections,
@@ -95,7 +94,7 @@ class HttpDiscovery {
       'accept-encoding': 'gzip',
       'x-prometheus-refresh-interval-seconds': String(refreshIntervalMs / 1000),
     };
-    const body = new BodyBeginning(bodyBytesMax);
+    const body = new BodyBeginning(bodyBytesMax, new InputBudget('the response'));
     const request = { method: 'GET', url, headers, signal, receive: () => body.take } as const;
     const response = await send(request, httpClientConfig, this.#connections);
     if (response.status !== 200) {
@@ -116,16 +115,12 @@ class HttpDiscovery {
   }
 }
 
-const gunzipAsync = promisify(gunzip);
 const tooLarge = (): HttpDiscoveryError =>
   new HttpDiscoveryError(`the response is larger than ${bodyBytesMax} bytes`);
 
 async function unpacked(raw: Buffer, { headers }: Reply): Promise<Buffer> {
   if (headers['content-encoding'] !== 'gzip') return raw;
-  try {
-    return await gunzipAsync(raw, { maxOutputLength: bodyBytesMax });
-  } catch (cause) {
-    if (cause instanceof RangeError) throw tooLarge();
-    throw cause;
-  }
+  const plain = await gunzipInput(raw, 'the response', bodyBytesMax);
+  if (plain === undefined) throw tooLarge();
+  return plain;
 }

@@ -2,6 +2,7 @@
  * A target's metadata (HELP, TYPE, UNIT). Every scrape repeats it and it is rarely queried, so the lines are kept as
  * exposed and in order: a repeated line costs a comparison, and texts are decoded on demand.
  */
+import { inputBytesMax } from '../../lib/base/index.ts';
 import { ByteTable } from '../../lib/model/index.ts';
 import { enlarged } from './enlarged.ts';
 import { lineFeed, unescapeHelp, unescapeValue } from './exposition/ascii.ts';
@@ -17,6 +18,8 @@ export interface MetricMetadata {
 
 /** Families a target may describe; what goes beyond is not remembered. */
 const familiesMax = 100_000;
+/** The same for their lines, as a share of what one input may take. */
+const bytesShare = 1 / 8;
 /** A family is forgotten when so many scrapes in a row didn't mention it. */
 const scrapesRemembered = 10;
 /** Outdated lines are removed when there are more than this many per family, plus a fixed allowance. */
@@ -103,9 +106,10 @@ export class MetadataStore {
 
   /** Remembers a metadata line; see ExpositionSink.metadata. */
   set(kind: MetadataKind, body: Uint8Array, line: MetadataLine): void {
+    const known = this.#texts.find(body, line.start, line.end);
+    if (known < 0 && this.bytes + line.end - line.start > inputBytesMax() * bytesShare) return;
     const family = this.#familyOf(body, line);
     if (family < 0) return;
-    const known = this.#texts.find(body, line.start, line.end);
     const id = known >= 0 ? known : this.#add(kind, family, body, line);
     const at = id * Line.size + Line.dialects;
     this.#lines[at] = (this.#lines[at] as number) | this.#dialect;

@@ -10,6 +10,7 @@ import {
   type Labels,
   LabelsBuilder,
   quoteGo,
+  seriesSizeFault,
 } from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
@@ -80,6 +81,9 @@ export class SampleLabeler {
   #validate(labels: Labels): void {
     const scheme = this.#config.metricNameValidationScheme;
     const metric = labels.metricName;
+    const fault = seriesSizeFault(labels.flat);
+    if (fault !== undefined)
+      throw new ScrapeError('label_limit', `${fault} (metric: ${metric.slice(0, excerptLengthMax)})`);
     if (metric === '') throw new ScrapeError('series_name', 'missing metric name (__name__ label)');
     let isValid = isValidMetricName(metric, scheme);
     const { flat } = labels;

@@ -4,7 +4,13 @@
  */
 import { errorText } from '../../lib/base/index.ts';
 import { Relabeler } from '../../lib/config/index.ts';
-import { formatDuration, Labels, LabelsBuilder, parseDuration } from '../../lib/model/index.ts';
+import {
+  formatDuration,
+  Labels,
+  LabelsBuilder,
+  parseDuration,
+  seriesSizeFault,
+} from '../../lib/model/index.ts';
 import type { ScrapeConfig } from './config_types.ts';
 import { ScrapeError } from './errors.ts';
 import { checkHistogramLabels, setHistogramDefaults } from './histogram_labels.ts';
@@ -112,6 +118,8 @@ function checkedTarget(
   }
   if (builder.get('instance') === '') builder.set('instance', address);
   const labels = builder.labels();
+  const fault = seriesSizeFault(labels.flat);
+  if (fault !== undefined) throw new ScrapeError('target', fault);
   checkHistogramLabels(labels);
   return { labels, publicLabels: publicOf(labels), url: targetUrl(labels, config), intervalMs, timeoutMs };
 }

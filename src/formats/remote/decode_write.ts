@@ -5,7 +5,14 @@
  * costs a comparison of its bytes, and requests that repeat themselves get the same arrays with the store's references.
  */
 
-import { exemplarLabels, Labels, TextCache, type WriteBatch } from '../../lib/model/index.ts';
+import {
+  exemplarLabels,
+  Labels,
+  labelsMax,
+  TextCache,
+  tooManyLabels,
+  type WriteBatch,
+} from '../../lib/model/index.ts';
 import { type Fingerprinter, fingerprintBytes } from './fingerprints/fingerprinter.ts';
 import { knownFields } from './known_fields.ts';
 import { noRequest, ProtoReader } from './proto_reader.ts';
@@ -223,7 +230,8 @@ export class RemoteWriteDecoder {
     if (labelsEnd < 0) this.#readLabelsAnew(start, end);
     const sorted = sortedLabels(this.#pairs, this.#fault);
     const sent = Labels.fromSortedFlat(sorted.flat);
-    const labels = sorted.fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
+    const tooLarge = this.#assembly.countSeries(sorted.flat);
+    const labels = sorted.fault ?? tooLarge ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
     if (typeof labels === 'string') this.#assembly.refuseSeries(sent, firstSample, labels);
     else if (labels === false) this.#assembly.dropSeries(firstSample);
     else if (labelsEnd < 0) this.#assembly.keepSeries(known.intern(labels), firstSample);
@@ -250,6 +258,7 @@ export class RemoteWriteDecoder {
 
   #readLabel(end: number): void {
     const reader = this.#reader;
+    this.#assembly.budget.take(end - reader.at);
     let name: string | undefined = '';
     let value: string | undefined = '';
     while (reader.at < end) {
@@ -260,6 +269,7 @@ export class RemoteWriteDecoder {
     }
     if (name === undefined || value === undefined) this.#fault ??= 'a label is not valid UTF-8';
     else if (name === '') this.#fault ??= 'a label name is empty';
+    else if (this.#pairs.length >= labelsMax) this.#fault ??= tooManyLabels;
     else this.#pairs.push([name, value]);
   }
 

@@ -9,7 +9,9 @@ import {
   exemplarLabels,
   Labels,
   LabelsBuilder,
+  labelsMax,
   metricNameLabel,
+  tooManyLabels,
   type WriteBatch,
 } from '../../lib/model/index.ts';
 import type { RemoteWriteOptions } from './decode_write.ts';
@@ -21,7 +23,7 @@ import { SymbolCache } from './symbol_cache.ts';
 import { type DecodedRemoteWrite, nameFault, sortedLabels, WriteAssembly } from './write_assembly.ts';
 
 /** References of one series; far above what a label set may have. */
-const seriesRefsMax = 65_536;
+const seriesRefsMax = 2 * labelsMax;
 const refsCountMin = 64;
 
 // Tags of the fields that are read: number * 8 + wire type.
@@ -198,7 +200,7 @@ export class RemoteWrite2Decoder {
     const number = reader.high === 0 ? this.#symbols.number(reader.low) : -1;
     if (number < 0) this.#refFault = `a label refers to symbol ${reader.low}, which is not there`;
     if (this.#refCount >= seriesRefsMax) {
-      this.#refFault = `a series has more than ${seriesRefsMax / 2} labels`;
+      this.#refFault = tooManyLabels;
       return;
     }
     if (this.#refCount === this.#refs.length) this.#growRefs();
@@ -251,7 +253,8 @@ export class RemoteWrite2Decoder {
   #newSeries(firstSample: number, keyEnd: number): number {
     const { flat, fault } = this.#labelsOf(this.#refs.subarray(0, this.#refCount), this.#refFault);
     const sent = this.#withTypeAndUnit(Labels.fromSortedFlat(flat.slice()));
-    const labels = fault ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
+    const tooLarge = this.#assembly.countSeries(flat);
+    const labels = fault ?? tooLarge ?? nameFault(sent) ?? this.#options.admit?.(sent) ?? sent;
     if (labels instanceof Labels) return this.#assembly.known.add(this.#refBytes, 0, keyEnd, labels);
     if (labels === false) this.#assembly.dropSeries(firstSample);
     else this.#assembly.refuseSeries(sent, firstSample, labels);

@@ -1,6 +1,6 @@
 /** `prometheus.Exemplar` and `prometheus.MetricMetadata` of a remote write request. */
 
-import type { BatchMetadata } from '../../lib/model/index.ts';
+import { type BatchMetadata, labelsMax } from '../../lib/model/index.ts';
 import { knownFields } from './known_fields.ts';
 import type { ProtoReader } from './proto_reader.ts';
 
@@ -27,7 +27,7 @@ export const metricTypes: readonly string[] = [
 ];
 
 export interface ReadExemplar {
-  /** Name, value, name, value...; undefined when one is not UTF-8. */
+  /** Name, value, name, value...; undefined when one is not UTF-8, or there are too many. */
   readonly pairs: readonly string[] | undefined;
   readonly value: number;
   /** May exceed the safe integer range. */
@@ -59,7 +59,7 @@ function readPair(reader: ProtoReader, end: number, pairs: string[]): boolean {
     else if (tag === labelValue) value = reader.text(reader.window(end));
     else reader.skipUnknown(tag, end, knownFields.label);
   }
-  if (name === undefined || value === undefined) return false;
+  if (name === undefined || value === undefined || pairs.length >= 2 * labelsMax) return false;
   pairs.push(name, value);
   return true;
 }

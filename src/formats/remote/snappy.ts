@@ -1,4 +1,11 @@
-import { errorText, SnappySizeError, snappyUncompress } from '../../lib/base/index.ts';
+import {
+  errorText,
+  InputBudget,
+  InputLimitError,
+  SnappySizeError,
+  snappySize,
+  snappyUncompress,
+} from '../../lib/base/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from './errors.ts';
 
 /** Throws RemoteRequestError: `request_too_large` beyond `sizeMax` bytes, or `snappy_corrupt`. */
@@ -8,8 +15,12 @@ export function uncompressBody(
   scratch?: Uint8Array<ArrayBuffer>,
 ): Uint8Array<ArrayBuffer> {
   try {
+    const size = snappySize(body);
+    // Cutting a write into parts copies it.
+    if (size <= sizeMax) new InputBudget('the uncompressed body').take(2 * size);
     return snappyUncompress(body, sizeMax, scratch);
   } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     if (error instanceof SnappySizeError)
       throw new RemoteRequestError(remoteErrorCodes.tooLarge, `the body ${error.message}`);
     throw new RemoteRequestError(remoteErrorCodes.snappy, `the body is ${errorText(error)}`);

@@ -4,6 +4,7 @@
  * encoding, so each protocol's decoder has its own assembly.
  */
 
+import { InputBudget } from '../../lib/base/index.ts';
 import {
   BatchColumns,
   type BatchExemplar,
@@ -16,12 +17,14 @@ import {
   HistogramError,
   isValidMetricName,
   type Labels,
+  labelsLength,
   metricNameLabel,
   notePrefix,
   noteStoreRefs,
   type PieceEnd,
   RosterBuilder,
   type SeriesPlacement,
+  seriesSizeFault,
   type WriteBatch,
   withStartZeros,
 } from '../../lib/model/index.ts';
@@ -36,6 +39,10 @@ import { readRemoteHistogram } from './read_histogram.ts';
 const requestSamplesMax = 4_000_000;
 /** Histograms, exemplars and metadata of one request together: each is an object, and two bytes may be one. */
 const requestObjectsMax = 500_000;
+/** The memory that each takes on its way into the head. A series counts only if it is not cached. */
+const bytesOf = { sample: 80, object: 500, bucket: 32, series: 500, label: 60, character: 4 } as const;
+/** Samples are counted in lots, which keeps their loop short. */
+const samplesPerLot = 4096;
 const cacheBytesMax = 2 ** 31;
 /** The series of a request are remembered together. Senders whose requests never repeat fill this memory in vain. */
 const rostersMax = 256;
@@ -163,6 +170,9 @@ export class WriteAssembly {
   /** The exemplars of the current series. */
   #seriesExemplars: Omit<BatchExemplar, 'ref'>[] = [];
   #objects = 0;
+  /** The memory of the current request. */
+  budget: InputBudget = new InputBudget('the request');
+  #grantedSamples = 0;
   #rejected = 0;
   #firstError: string | undefined;
   #relabeled: Relabeled | undefined;
@@ -204,6 +214,8 @@ export class WriteAssembly {
     this.#zeroSamplesAt = [];
     this.#seriesExemplars = [];
     this.#objects = 0;
+    this.budget = new InputBudget('the request');
+    this.#grantedSamples = samplesPerLot;
     this.#rejected = 0;
     this.#firstError = undefined;
     this.#relabeled = undefined;
@@ -287,7 +299,7 @@ export class WriteAssembly {
 
   refuseSeries(labels: Labels, firstSample: number, fault: string): void {
     this.#rejected += this.#discard(firstSample);
-    this.#firstError ??= `${fault}: ${labels.toString()}`;
+    this.#firstError ??= `${fault}: ${shownSeries(labels)}`;
   }
 
   /** Returns how many of the discarded samples the sender sent. */
@@ -313,8 +325,9 @@ export class WriteAssembly {
   readUsualSamples(reader: ProtoReader, end: number): void {
     const { view } = reader;
     const { columns } = this;
+    const granted = this.#grantedSamples;
     let { at } = reader;
-    while (at + zeroSample.bytes <= end && columns.count < requestSamplesMax) {
+    while (at + zeroSample.bytes <= end && columns.count < granted) {
       const start = view.getInt32(at, true) & 0xffffff;
       const isZero = start === zeroSample.start;
       const next = at + (isZero ? zeroSample.bytes : usualSample.bytes);
@@ -353,22 +366,22 @@ export class WriteAssembly {
     }
     const timestampMs = timeHigh * 0x1_0000_0000 + timeLow;
     if (!Number.isSafeInteger(timestampMs)) this.refuse(`timestamp ${timestampMs} is out of bounds`);
-    else this.columns.setWords(this.#addSample(timestampMs), valueLow, valueHigh);
+    else this.columns.setWords(this.addSample(timestampMs), valueLow, valueHigh);
   }
 
   /** Adds a sample of value 0 at the created timestamp, if `beforeMs` is up to an hour later. 0 means that there is none. */
   addZeroSample(createdMs: number, beforeMs: number): void {
     if (createdMs === 0 || !Number.isSafeInteger(createdMs)) return;
     if (createdMs >= beforeMs || createdMs < beforeMs - startAgeMaxMs) return;
-    const at = this.#addSample(createdMs);
+    const at = this.addSample(createdMs);
     this.columns.setWords(at, 0, 0);
     this.#zeroSamplesAt.push(at);
   }
 
   /** Reads `Histogram`, which both protocols have alike; `createdMs` other than 0 puts an empty one of that time before it. */
   readHistogram(reader: ProtoReader, end: number, createdMs = 0): void {
-    this.countObject();
     const draft = readRemoteHistogram(reader, end);
+    this.countObject();
     const { timestampMs } = draft;
     if (!Number.isSafeInteger(timestampMs)) {
       this.refuse(`timestamp ${timestampMs} is out of bounds`);
@@ -376,8 +389,9 @@ export class WriteAssembly {
     }
     try {
       const histogram = draft.build();
+      this.countHistogram(histogram);
       if (createdMs !== 0 && timestampMs !== 0) this.addZeroHistogram(createdMs, timestampMs, histogram);
-      this.#histogramAt = this.#addSample(timestampMs);
+      this.#histogramAt = this.addSample(timestampMs);
       this.columns.setHistogram(this.#histogramAt, histogram);
     } catch (error) {
       if (!(error instanceof HistogramError)) throw error;
@@ -397,22 +411,50 @@ export class WriteAssembly {
 
   /** An exemplar that cannot be stored is dropped: as in Prometheus, exemplars never fail a request. */
   addExemplar(exemplar: Omit<BatchExemplar, 'ref'>): void {
+    this.#countLabels(exemplar.labels.flat);
     if (Number.isSafeInteger(exemplar.timestampMs)) this.#seriesExemplars.push(exemplar);
   }
 
   addMetadata(metadata: BatchMetadata): void {
+    const { metric, help, unit } = metadata;
+    this.budget.take((metric.length + help.length + unit.length) * bytesOf.character);
     if (!metadata.metric.startsWith(notePrefix)) this.#metadata.push(metadata);
   }
 
-  /** Throws RemoteRequestError: `request_too_large`. */
+  /** Counts a series that is not cached, and returns the limit that it exceeds, if any. Throws InputLimitError. */
+  countSeries(flat: readonly string[]): string | undefined {
+    this.budget.take(bytesOf.series);
+    this.#countLabels(flat);
+    return seriesSizeFault(flat);
+  }
+
+  #countLabels(flat: readonly string[]): void {
+    this.budget.take((flat.length / 2) * bytesOf.label + labelsLength(flat) * bytesOf.character);
+  }
+
+  /** Throws InputLimitError. */
+  countHistogram(histogram: FloatHistogram): void {
+    const { positiveBuckets, negativeBuckets, positiveSpans, negativeSpans, customValues } = histogram;
+    const spans = positiveSpans.length + negativeSpans.length;
+    const numbers = positiveBuckets.length + negativeBuckets.length + (customValues?.length ?? 0);
+    this.budget.take((numbers + 2 * spans) * bytesOf.bucket);
+  }
+
+  /** Throws InputLimitError, and RemoteRequestError: `request_too_large`. */
   countObject(): void {
+    this.budget.take(bytesOf.object);
     if (++this.#objects > requestObjectsMax) {
       throw tooMany(requestObjectsMax, 'histograms, exemplars and metadata');
     }
   }
 
-  #addSample(timestampMs: number): number {
-    if (this.columns.count >= requestSamplesMax) throw tooMany(requestSamplesMax, 'samples');
+  /** Returns the sample's position. Throws as `countObject`. */
+  addSample(timestampMs: number): number {
+    if (this.columns.count >= this.#grantedSamples) {
+      if (this.columns.count >= requestSamplesMax) throw tooMany(requestSamplesMax, 'samples');
+      this.budget.take(samplesPerLot * bytesOf.sample);
+      this.#grantedSamples = Math.min(requestSamplesMax, this.#grantedSamples + samplesPerLot);
+    }
     // The series is only known after its samples have been read.
     return this.columns.add(0, timestampMs);
   }
@@ -421,6 +463,11 @@ export class WriteAssembly {
 /** The 21 bits in the upper three bytes of a word of a varint. */
 function varintBits(word: number): number {
   return ((word >> 8) & 0x7f) | ((word >> 9) & 0x3f80) | ((word >> 10) & 0x1fc000);
+}
+
+function shownSeries(labels: Labels): string {
+  const isHuge = seriesSizeFault(labels.flat) !== undefined;
+  return isHuge ? labels.get(metricNameLabel).slice(0, shownSeriesLengthMax) : labels.toString();
 }
 
 function tooMany(max: number, what: string): RemoteRequestError {

@@ -9,6 +9,7 @@ import {
   scopeTest,
   scopeText,
   senderLabel,
+  seriesSizeFault,
 } from '../../lib/model/index.ts';
 
 export interface WriteRules {
@@ -79,6 +80,6 @@ export function admission(rules: WriteRules): Admit | undefined {
     if (replicaLabel !== undefined)
       builder.set(senderLabel, builder.get(replicaLabel) || sent.get(replicaLabel)).delete(replicaLabel);
     const labels = builder.labels();
-    return isInScope?.(labels) === false ? refusal : labels;
+    return seriesSizeFault(labels.flat) ?? (isInScope?.(labels) === false ? refusal : labels);
   };
 }

@@ -32,6 +32,15 @@ export { CodedError, errorText } from './errors.ts';
 export { FairPool, type PoolLimits } from './fair_pool.ts';
 export { Gate } from './gate.ts';
 export { Heap } from './heap.ts';
+export { gunzipInput } from './input/gunzip_input.ts';
+export {
+  InputBudget,
+  InputLimitError,
+  inputBytesMax,
+  limitInputs,
+  tooLargeInput,
+} from './input/input_budget.ts';
+export { checkJson, parseJsonReply } from './input/json_input.ts';
 export { jsonText, parseFirstValue } from './lenient_json.ts';
 export {
   createLogger,

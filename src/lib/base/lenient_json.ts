@@ -1,5 +1,7 @@
 /** Reads a request's JSON as leniently as Go's decoders do. */
 import { isUtf8 } from 'node:buffer';
+import { InputBudget } from './input/input_budget.ts';
+import { checkJson, type JsonLimits } from './input/json_input.ts';
 import { wellFormedJson } from './well_formed_json.ts';
 
 const decoder = new TextDecoder();
@@ -8,17 +10,24 @@ const cutSequences = /(?:[\xe0-\xef][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{1,2})(?![
 /** Go gives U+FFFD for each byte of a cut UTF-8 sequence, and TextDecoder one for all. Fingerprints depend on that. */
 function decodeUtf8(bytes: Uint8Array): string {
   if (isUtf8(bytes)) return decoder.decode(bytes);
-  const text = Buffer.from(bytes).toString('latin1');
-  return decoder.decode(
-    Buffer.from(
-      text.replace(cutSequences, (cut) => '\xff'.repeat(cut.length)),
-      'latin1',
-    ),
-  );
+  const copy = Buffer.from(bytes);
+  for (const { 0: cut, index } of copy.toString('latin1').matchAll(cutSequences))
+    copy.fill(0xff, index, index + cut.length);
+  return decoder.decode(copy);
 }
 
-/** Invalid UTF-8 and half surrogate pairs become U+FFFD. */
-export const jsonText = (bytes: Uint8Array): string => wellFormedJson(decodeUtf8(bytes));
+/** What replacing an escape takes for a moment. */
+const escapeBytes = 32;
+
+/** Invalid UTF-8 and half surrogate pairs become U+FFFD. Throws InputLimitError. */
+export function jsonText(bytes: Uint8Array, limits: JsonLimits): string {
+  const budget = new InputBudget('the request');
+  budget.take(bytes.length);
+  const text = decodeUtf8(bytes);
+  checkJson(text, budget, limits);
+  for (let at = text.indexOf('\\'); at >= 0; at = text.indexOf('\\', at + 2)) budget.take(escapeBytes);
+  return wellFormedJson(text);
+}
 
 /** Ignores whatever follows the first value. Throws SyntaxError. */
 export function parseFirstValue(text: string): unknown {

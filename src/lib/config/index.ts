@@ -36,3 +36,4 @@ export { Relabeler } from './relabeler.ts';
 export { joinDirectory } from './scalars.ts';
 export { hasHiddenSecrets } from './shown_yaml.ts';
 export { timeZoneId } from './time_zone.ts';
+export { checkYaml } from './yaml_input.ts';

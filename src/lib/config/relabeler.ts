@@ -7,16 +7,22 @@ import { createHash } from 'node:crypto';
 import {
   AnchoredRegex,
   isValidLabelName,
+  joinedValues,
   type Labels,
   LabelsBuilder,
+  labelsMax,
   type NameScheme,
+  seriesLengthMax,
 } from '../model/index.ts';
 import type { RelabelConfig } from './relabel_types.ts';
 
 /** Returns false when the label set is to be dropped. */
 type Rule = (builder: LabelsBuilder) => boolean;
 
-/** A list of rules, compiled once. */
+/** Discovery may supply more labels than a series can have, and each rule can double them. */
+const mappedLabelsMax = 4 * labelsMax;
+
+/** A list of rules, compiled once. Labels stop growing once they are too large for a series, which its checks then refuse. */
 export class Relabeler {
   readonly #rules: readonly Rule[];
 
@@ -41,8 +47,7 @@ export class Relabeler {
 
 function compileRule(config: RelabelConfig, scheme: NameScheme): Rule {
   const { sourceLabels, separator, targetLabel } = config;
-  const source = (builder: LabelsBuilder): string =>
-    sourceLabels.map((name) => builder.get(name)).join(separator);
+  const source = (builder: LabelsBuilder): string => joinedValues(builder, sourceLabels, separator);
   const setTarget =
     (compute: (value: string) => string): Rule =>
     (builder) => {
@@ -94,8 +99,9 @@ function replaceRule(
   const isConstant = config.regex === '(.*)' && !targetLabel.includes('$') && !replacement.includes('$');
   return (builder) => {
     const value = source(builder);
-    if (isConstant) {
-      builder.set(targetLabel, replacement);
+    // Matching a value that is too long would take long. Passing it on gets the series refused.
+    if (isConstant || value.length > seriesLengthMax) {
+      builder.set(targetLabel, isConstant ? replacement : value);
       return true;
     }
     const target = pattern.expand(value, targetLabel);
@@ -109,6 +115,7 @@ function replaceRule(
 function labelMapRule(pattern: AnchoredRegex, replacement: string): Rule {
   return (builder) => {
     for (const [name, value] of [...builder.entries()]) {
+      if (builder.size > mappedLabelsMax) break;
       const renamed = pattern.expand(name, replacement);
       if (renamed !== undefined && renamed !== '') builder.set(renamed, value);
     }

@@ -1,4 +1,5 @@
 /** One request and its response, whatever the HTTP version. */
+import type { InputBudget } from '../base/index.ts';
 
 export const headerBytesMax: number = 1024 * 1024;
 /** This much of an unwanted body is read, to keep the connection usable. */
@@ -56,17 +57,23 @@ export class RetryableError extends Error {
   }
 }
 
-/** Takes a body up to a size. */
+/** The chunks of a body, their joined copy, and the text or objects made of that. */
+const bodyCopies = 3;
+
+/** Takes a body up to a size. With a budget, `take` throws InputLimitError. */
 export class BodyBeginning {
   readonly #bytesMax: number;
   readonly #chunks: Uint8Array[] = [];
+  readonly #budget: InputBudget | undefined;
   #length = 0;
 
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, budget?: InputBudget) {
     this.#bytesMax = bytesMax;
+    this.#budget = budget;
   }
 
   readonly take: TakeChunk = (chunk) => {
+    this.#budget?.take(bodyCopies * chunk.length);
     this.#chunks.push(chunk);
     this.#length += chunk.length;
     return !this.isCut;

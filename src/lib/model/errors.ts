@@ -11,6 +11,9 @@ export class BadRegexError extends CodedError {
   }
 }
 
+/** A regular expression that exceeds a limit of its request. */
+export class RegexLimitError extends BadRegexError {}
+
 /** A text that is no Prometheus duration, or one beyond 292 years. */
 export class DurationError extends CodedError {
   override readonly name = 'DurationError';

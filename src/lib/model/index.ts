@@ -19,7 +19,7 @@ export {
   writeMetadata,
 } from './batch/write_batch_codec.ts';
 export { readWholeHistograms } from './compat/histograms_0_5.ts';
-export { BadRegexError, DurationError, HistogramError } from './errors.ts';
+export { BadRegexError, DurationError, HistogramError, RegexLimitError } from './errors.ts';
 export { ByteTable } from './hashing/byte_table.ts';
 export { emptyFingerprint, hashOfBytes, hashOfText, mixHash } from './hashing/fingerprint.ts';
 export { type PieceEnd, PieceTable } from './hashing/piece_table.ts';
@@ -104,6 +104,15 @@ export {
   type NameScheme,
   unescapeName,
 } from './labels/names.ts';
+export {
+  joinedValues,
+  labelsLength,
+  labelsMax,
+  seriesLengthMax,
+  seriesSizeFault,
+  tooLongLabels,
+  tooManyLabels,
+} from './labels/series_size.ts';
 export { type SymbolLimits, SymbolTable } from './labels/symbols.ts';
 export {
   type DownsamplingRule,
@@ -136,7 +145,7 @@ export {
   scopeTest,
   scopeText,
 } from './policy/series_scope.ts';
-export { AnchoredRegex } from './regex/anchored_regex.ts';
+export { AnchoredRegex, alertRepetitionsMax } from './regex/anchored_regex.ts';
 export { re2 } from './regex/engine.ts';
 export { quoteMeta } from './regex/quote_meta.ts';
 export { expandedSize } from './regex/size.ts';

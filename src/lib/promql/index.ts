@@ -37,7 +37,7 @@ export {
   Reservation,
 } from './reservation.ts';
 export { assignedLabels, dropsLabel } from './result_labels.ts';
-export { parseSelector, type SelectorOptions } from './selector.ts';
+export { parseSelector, parseSelectors, type SelectorOptions } from './selector.ts';
 export type { ValueType } from './signatures.ts';
 export { type FunctionName, type FunctionSignature, functionSignatures } from './signatures.ts';
 export { isStepInvariant } from './step_invariant.ts';

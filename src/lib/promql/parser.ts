@@ -4,7 +4,7 @@
  * what was expected where, and its time and memory grow faster than what a hostile text nests.
  */
 
-import type { Matcher } from '../model/index.ts';
+import { AnchoredRegex, type Matcher } from '../model/index.ts';
 import { checkTypes } from './check.ts';
 import { ParseError } from './errors.ts';
 import { ExpressionParser, type ParserOptions } from './expression_parser.ts';
@@ -20,7 +20,7 @@ const treeDepthMax = 1600;
 
 /** Throws ParseError (`LINE:COL: parse error: REASON`) when `text` is not a valid, well-typed expression. */
 export function parseExpr(text: string, options: ParserOptions = {}): Expr {
-  const expr = new ExpressionParser(readerOf(text), options).parse();
+  const expr = AnchoredRegex.ofRequest(() => new ExpressionParser(readerOf(text), options).parse());
   if (depthOf(expr) > treeDepthMax) {
     throw new ParseError(text, 0, `expression is nested more than ${treeDepthMax} levels deep`);
   }

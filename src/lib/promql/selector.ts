@@ -2,7 +2,7 @@
  * Series selectors that stand alone, as in the API's match[] parameters: a name, matchers in braces, or both, and
  * nothing around them. Words that are operators or aggregations in an expression are names here.
  */
-import type { Matcher } from '../model/index.ts';
+import { AnchoredRegex, type Matcher } from '../model/index.ts';
 import { QueryError } from './errors.ts';
 import { parseMatchers } from './parser.ts';
 
@@ -21,4 +21,9 @@ export function parseSelector(text: string, options: SelectorOptions = {}): read
     throw new QueryError('bad_data', 'match[] must contain at least one non-empty matcher');
   }
   return matchers;
+}
+
+/** The selectors of one request, within the limits of its regular expressions. Throws as `parseSelector`. */
+export function parseSelectors(texts: readonly string[], options?: SelectorOptions): (readonly Matcher[])[] {
+  return AnchoredRegex.ofRequest(() => texts.map((text) => parseSelector(text, options)));
 }

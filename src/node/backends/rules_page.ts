@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { type AlertingRuleView, keyOfView, type RuleGroupView } from '../../alerts/rules/index.ts';
 import { CodedError } from '../../lib/base/index.ts';
 import { Labels, type Matcher, matchesAll } from '../../lib/model/index.ts';
-import { parseSelector } from '../../lib/promql/index.ts';
+import { parseSelectors } from '../../lib/promql/index.ts';
 import type { RulesFilter } from '../../server/api/index.ts';
 
 export interface RulesPage {
@@ -45,7 +45,7 @@ const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
 /** Throws QueryError or CodedError `bad_data` on a selector or a token that makes no sense. */
 export function rulesPage(groups: readonly RuleGroupView[], filter: RulesFilter): RulesPage {
-  const matcherSets = filter.match.map((text) => parseSelector(text));
+  const matcherSets = parseSelectors(filter.match);
   const sorted = distinctGroups(groups);
   const { groupLimit, groupNextToken } = filter;
   if (groupLimit === undefined) {

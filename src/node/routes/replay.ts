@@ -2,7 +2,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { replayCall } from '../../actors/index.ts';
 import type { ReplaySpec } from '../../alerts/replay/index.ts';
-import type { Clock } from '../../lib/base/index.ts';
+import { type Clock, InputBudget } from '../../lib/base/index.ts';
+import { checkYaml } from '../../lib/config/index.ts';
 import {
   badParam,
   clientSignal,
@@ -24,6 +25,7 @@ function replayRequest(request: FastifyRequest, clock: Clock) {
   if (rules === undefined) throw badParam('rules', 'the text of a rule file is required, as a form field');
   if (Buffer.byteLength(rules) > rulesBytesMax)
     throw badParam('rules', `the file is larger than ${rulesBytesMax} bytes; split it`);
+  checkYaml(rules, new InputBudget('the rule file'));
   const nowMs = Math.floor(clock.nowMs());
   // Every series is absent in the future, which would fire some alerts and resolve the others.
   const endMs = Math.min(nowMs, params.timeMs('end', nowMs));

@@ -3,7 +3,6 @@ import type { FastifyInstance } from 'fastify';
 import {
   authorOf,
   badParam,
-  bodyText,
   clientSignal,
   expectedVersion,
   needs,
@@ -14,6 +13,7 @@ import {
   sendResponse,
   sendText,
   toYaml,
+  yamlBodyText,
 } from '../../server/api/index.ts';
 import { listSlos } from '../backends/slo_list.ts';
 import { acceptDocuments } from './document_bodies.ts';
@@ -64,7 +64,7 @@ function registerStored(api: FastifyInstance, node: NodeApi): void {
     const { ids, warnings } = await withRules(node).ruleEditor.saveSlos(
       authorOf(request),
       namespace,
-      bodyText(request),
+      yamlBodyText(request),
       expectedVersion(request),
     );
     noteChange(request, { namespace, slo: ids.join() });

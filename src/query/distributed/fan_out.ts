@@ -2,7 +2,7 @@
  * Sends requests to the nodes that hold the data and collects the workers' payloads. If the shard table changes, all
  * the work is retried with the new table: mixing results of two tables would count shards twice or miss them.
  */
-import { CodedError, errorText } from '../../lib/base/index.ts';
+import { CodedError, errorText, InputLimitError } from '../../lib/base/index.ts';
 import {
   type Assignment,
   type Matcher,
@@ -303,6 +303,7 @@ export class Attempt {
 
   /** Rethrows errors that end the query or the attempt. */
   #throwFinal(error: unknown, signal: AbortSignal): void {
+    if (error instanceof InputLimitError) throw new QueryError('execution', error.message, { cause: error });
     if (signal.aborted || error instanceof QueryError || error instanceof StaleTableError) throw error;
   }
 

@@ -17,7 +17,13 @@ import {
   endsStep,
   type Steps,
 } from '../../lib/base/index.ts';
-import { Labels, Matcher, type MatchType, type PastChangeList } from '../../lib/model/index.ts';
+import {
+  AnchoredRegex,
+  Labels,
+  Matcher,
+  type MatchType,
+  type PastChangeList,
+} from '../../lib/model/index.ts';
 import type { HistogramUse } from '../../lib/promql/index.ts';
 import type { JobRule, SelectRequest } from '../promql/index.ts';
 
@@ -59,8 +65,10 @@ const matcherInits = (matchers: readonly Matcher[]): MatcherInit[] =>
 
 /** Throws CodedError on a matcher that does not compile. */
 export function matchersOf(matchers: readonly MatcherInit[]): Matcher[] {
-  return matchers.map(({ type, name, value, oneOf }) =>
-    oneOf.length > 0 ? Matcher.oneOf(name, new Set(oneOf)) : Matcher.create(type as MatchType, name, value),
+  return AnchoredRegex.ofRequest(() =>
+    matchers.map(({ type, name, value, oneOf }) =>
+      oneOf.length > 0 ? Matcher.oneOf(name, new Set(oneOf)) : Matcher.create(type as MatchType, name, value),
+    ),
   );
 }
 

@@ -3,7 +3,7 @@
  * own error (too many samples, a bad expression) distinct from an unreachable node. If shards were left out or the
  * query is explained, a length-prefixed JSON text with those details precedes the payload.
  */
-import { atOnce, CodedError, errorText, type Steps } from '../../lib/base/index.ts';
+import { atOnce, CodedError, errorText, InputLimitError, type Steps } from '../../lib/base/index.ts';
 import { type ShardFault, StaleTableError } from '../../lib/model/index.ts';
 import { SeriesApartError } from '../../lib/promql/index.ts';
 import { QueryError, type QueryErrorType } from '../promql/index.ts';
@@ -81,6 +81,8 @@ function wireOf(error: unknown): WireError {
     const { errorType, limit, isBehindQueries } = error;
     return { code, message, errorType, limit, ...(isBehindQueries && { isBehindQueries }) };
   }
+  // Another replica would refuse the request too.
+  if (error instanceof InputLimitError) return { code, message, errorType: 'execution' };
   if (error instanceof StaleTableError) return { code, message, asked: error.asked, known: error.known };
   return { code, message: errorText(error) };
 }

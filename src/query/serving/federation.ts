@@ -9,7 +9,7 @@ import {
   lossWarnings,
   selectInBatches,
 } from '../distributed/index.ts';
-import { parseSelector } from '../promql/index.ts';
+import { parseSelectors } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 
 const deadlineMs = 60_000;
@@ -20,9 +20,9 @@ export async function federate(
   deps: ReadDeps,
   signal: AbortSignal,
 ): Promise<FederateOutcome> {
-  let anyOf: ReturnType<typeof parseSelector>[];
+  let anyOf: ReturnType<typeof parseSelectors>;
   try {
-    const parsed = selectors.map((text) => parseSelector(text, { emptyAllowed: true }));
+    const parsed = parseSelectors(selectors, { emptyAllowed: true });
     // `{}` is accepted and ignored, as in Prometheus.
     anyOf = parsed.filter((matchers) => matchers.length > 0);
   } catch (error) {

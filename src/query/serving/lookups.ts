@@ -18,7 +18,7 @@ import {
   seriesPages,
   withExternalLabels,
 } from '../distributed/index.ts';
-import { exprToJson, labelSetsJson, parseSelector, prettyExpr, selectorsOf } from '../promql/index.ts';
+import { exprToJson, labelSetsJson, parseSelectors, prettyExpr, selectorsOf } from '../promql/index.ts';
 import { beginRead, type ReadDeps } from './cluster_reads.ts';
 import type { LookupSpec, ResponseMessage } from './messages.ts';
 import { SeriesCounter } from './series_counts.ts';
@@ -112,7 +112,7 @@ export class Lookups {
 
   async #lookup(spec: LookupSpec, { replicas, budget }: ClusterRead): Promise<ResponseMessage> {
     const { fromMs, toMs, limit, label } = spec;
-    const anyOf = spec.selectors.map((text) => parseSelector(text));
+    const anyOf = parseSelectors(spec.selectors);
     const request = { anyOf, fromMs, toMs, limit };
     const { lost, expired } = lossWarnings(replicas, request);
     const past = [...warningsOf({ warnings: lost }, spec), ...expired];

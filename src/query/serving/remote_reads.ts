@@ -12,7 +12,7 @@ import {
   SampledResponse,
 } from '../../formats/remote/index.ts';
 import { type Clock, CodedError, concatBytes, errorText, inSlices } from '../../lib/base/index.ts';
-import { type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
+import { AnchoredRegex, type SeriesColumns, seriesWithin } from '../../lib/model/index.ts';
 import { collectingAfter } from '../../lib/promql/index.ts';
 import { blockedQueryCode } from '../../storage/policy/index.ts';
 import type {
@@ -63,7 +63,7 @@ export class RemoteReads {
     this.#sessions.set(id, session);
     let isStreamed = false;
     try {
-      const request = decodeReadRequest(spec.body, spec.externalLabels);
+      const request = AnchoredRegex.ofRequest(() => decodeReadRequest(spec.body, spec.externalLabels));
       if (spec.blocked !== undefined)
         for (const query of request.queries) assertReadAllowed(query, spec.blocked);
       const read = beginRead(this.#deps, spec, selectDeadlineMs, session.abort.signal);
@@ -172,8 +172,8 @@ function* plainSeries(series: readonly SeriesColumns[], query: ReadQuery): Gener
   }
 }
 
-/** The second code means that the memory limit was exceeded. */
-const badCodes: readonly string[] = ['bad_regex', 'execution'];
+/** `execution` means that the memory limit was exceeded. */
+const badCodes: readonly string[] = ['bad_data', 'bad_regex', 'execution'];
 
 function refusalOf(error: unknown): RemoteReadStart {
   if (error instanceof CodedError && error.code === blockedQueryCode)

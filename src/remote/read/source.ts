@@ -8,9 +8,15 @@ import {
   type RemoteSelection,
   sampledSeries,
 } from '../../formats/remote/index.ts';
-import { type Clock, Pace } from '../../lib/base/index.ts';
+import { type Clock, InputBudget, Pace } from '../../lib/base/index.ts';
 import { BodyBeginning, type Reply, shownUrl, statusText } from '../../lib/http/index.ts';
-import { type Labels, type Matcher, MatchType, type SeriesColumns } from '../../lib/model/index.ts';
+import {
+  type Labels,
+  labelsLength,
+  type Matcher,
+  MatchType,
+  type SeriesColumns,
+} from '../../lib/model/index.ts';
 import { Endpoint, type EndpointDeps } from '../endpoint.ts';
 import type { ReadMetrics } from './metrics.ts';
 
@@ -22,6 +28,7 @@ export interface Selection extends RemoteSelection {
 /** The size limit of a response, both before and after decompression. */
 const responseBytesMax = 256 << 20;
 const errorLengthMax = 256;
+const sampleBytes = 16;
 const headers = {
   'content-type': 'application/x-protobuf',
   'accept-encoding': 'snappy',
@@ -81,7 +88,7 @@ export class Source {
     for (const labels of decoded) {
       samples.restrict(0, { minMs: selection.fromMs, maxMs: selection.toMs }, []);
       samples.sort();
-      selection.charge?.(samples.length * 16);
+      selection.charge?.(samples.length * sampleBytes + labelsLength(labels.flat));
       const view = samples.columns(labels.without(removed));
       // With this hint, Prometheus sends series without samples.
       if (samples.length > 0 || selection.func === 'series')
@@ -99,7 +106,7 @@ export class Source {
   }
 
   async #request(request: Uint8Array, signal: AbortSignal): Promise<{ type: string; body: Buffer }> {
-    const received = new BodyBeginning(responseBytesMax);
+    const received = new BodyBeginning(responseBytesMax, new InputBudget('the response'));
     const finish = this.#metrics.begin({ remote_name: this.config.name, url: this.url });
     let response: Reply | undefined;
     this.#running++;
@@ -124,7 +131,12 @@ export class Source {
   /** Yields the labels of each series while `into` holds its samples. */
   *#fromChunks(body: Uint8Array, into: Samples): Generator<Labels> {
     for (const { labels, chunks } of chunkedSeries(body, this.config.chunkedReadLimitBytes)) {
-      for (const { encoding, data } of chunks) readChunk(encoding, data, 0, data.length, into);
+      const budget = new InputBudget('a series of the response');
+      for (const { encoding, data } of chunks) {
+        const before = into.length;
+        readChunk(encoding, data, 0, data.length, into);
+        budget.take(2 * sampleBytes * (into.length - before));
+      }
       yield labels;
     }
   }

@@ -4,7 +4,7 @@
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { errorText } from '../../lib/base/index.ts';
-import { isValidLabelName, MatchType, type SeriesScope } from '../../lib/model/index.ts';
+import { AnchoredRegex, isValidLabelName, MatchType, type SeriesScope } from '../../lib/model/index.ts';
 import { parseSelector } from '../../lib/promql/index.ts';
 import { grantPermit, Params, type Permit, permitOf, plainError, type RouteAccess } from '../api/index.ts';
 import { Denial } from './denial.ts';
@@ -49,7 +49,7 @@ function narrow(request: FastifyRequest): void {
     );
   if ([...labels, ...lists.flat()].join().length > lengthMax)
     throw new Denial(400, `extra_label and extra_filters[] have more than ${lengthMax} characters`);
-  const filters = lists.map((list) => list.map(filterOf));
+  const filters = AnchoredRegex.ofRequest(() => lists.map((list) => list.map(filterOf)));
   grantPermit(request, narrowed(permitOf(request), access, labels.map(labelOf), filters));
 }
 

@@ -2,8 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import type { FastifyRequest } from 'fastify';
 import { Document, visit } from 'yaml';
-import { CodedError } from '../../lib/base/index.ts';
-import { decodeFileText } from '../../lib/config/index.ts';
+import { CodedError, InputBudget } from '../../lib/base/index.ts';
+import { checkYaml, decodeFileText } from '../../lib/config/index.ts';
 import { type RuleAuthor, teamOf } from '../../lib/model/index.ts';
 import { auditNotes, permitOf } from './access.ts';
 import { statusOfError } from './errors.ts';
@@ -38,6 +38,13 @@ export function bodyText(request: FastifyRequest): string {
     'bad_data',
     `line ${text.slice(0, at).split('\n').length}: invalid UTF-8; save it as UTF-8`,
   );
+}
+
+/** As `bodyText`. Throws InputLimitError if parsing it would take too much memory. */
+export function yamlBodyText(request: FastifyRequest): string {
+  const text = bodyText(request);
+  checkYaml(text, new InputBudget('the document'));
+  return text;
 }
 
 /** The version that the document must have: empty for `If-None-Match: *`, and undefined without a condition. */

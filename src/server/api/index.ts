@@ -56,7 +56,15 @@ export type {
 export { clientKinds } from './client_kinds.ts';
 export { sendParts } from './compression.ts';
 export { refuseCrossOriginChanges } from './cross_origin.ts';
-export { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from './documents.ts';
+export {
+  authorOf,
+  bodyText,
+  documentStatus,
+  expectedVersion,
+  noteChange,
+  toYaml,
+  yamlBodyText,
+} from './documents.ts';
 export { ApiError } from './errors.ts';
 export { parseFormBody } from './form.ts';
 export { refuseUnknownHosts } from './known_hosts.ts';

@@ -24,7 +24,7 @@ test('a refusal names its reason', async () => {
     ['{"title":"a"}', /not a Grafana dashboard/],
     ['{"panels":[]}', /needs a "title"/],
     ['{"panels":[],"title":"a\\u001b[2J"}', /control characters/],
-    [withPanels('['.repeat(100_000) + ']'.repeat(100_000)), /nested too deeply/],
+    [withPanels('['.repeat(100_000) + ']'.repeat(100_000)), /nested more than 500 levels deep/],
     [withPanels(`{"expr":"${'a'.repeat(500_001)}"}`), /queries have more than 500000/],
     [withPanels(`${'1e20,'.repeat(50_000)}1`), /larger than 1 MiB/],
     [withPanels(Array.from({ length: 201 }, (_, i) => `{"expr":"m${i}_$x"}`).join()), /200 metric names/],

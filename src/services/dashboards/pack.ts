@@ -1,7 +1,7 @@
 /** Validates a dashboard's JSON, and compresses it for the Raft state. */
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { CodedError, errorText } from '../../lib/base/index.ts';
+import { CodedError, checkJson, errorText, InputBudget, InputLimitError } from '../../lib/base/index.ts';
 import { parseDashboardJson, textOf, textsOf } from '../../server/dashboards/index.ts';
 import { dashboardQueries, type MetricKey, metricsOfQueries } from '../usage/index.ts';
 
@@ -25,6 +25,7 @@ const listed = { descriptionLengthMax: 500, tagsMax: 50, tagLengthMax: 100 };
 const patterns = { max: 200, lengthMax: 2_000 };
 
 function read(text: string, bytesMax: number): Omit<PackedDashboard, 'gzip'> & { json: string } {
+  checkJson(text, new InputBudget('it'));
   const { uid, ...dashboard } = parseDashboardJson(text);
   const title = textOf(dashboard['title']).trim();
   // The command line prints it.
@@ -53,13 +54,13 @@ function read(text: string, bytesMax: number): Omit<PackedDashboard, 'gzip'> & {
   };
 }
 
-/** Rejects with CodedError `bad_data`. */
+/** Rejects with CodedError `bad_data` or `unavailable`. */
 export async function packDashboard(text: string, bytesMax: number): Promise<PackedDashboard> {
   try {
     const { json, ...fields } = read(text, bytesMax);
     return { ...fields, gzip: (await promisify(gzip)(json)).toString('base64') };
   } catch (error) {
-    const reason = error instanceof RangeError ? 'it is nested too deeply' : errorText(error);
-    throw new CodedError('bad_data', `invalid dashboard: ${reason}`);
+    if (error instanceof InputLimitError && error.isTemporary) throw error;
+    throw new CodedError('bad_data', `invalid dashboard: ${errorText(error)}`);
   }
 }

@@ -1,8 +1,14 @@
 /** Decodes the Content-Encoding of a push. Snappy is the framing format here, unlike in remote write. */
 
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
-import { ByteReader, errorText, inSlices, type Pace, snappyUncompress } from '../../lib/base/index.ts';
+import {
+  ByteReader,
+  errorText,
+  gunzipInput,
+  InputLimitError,
+  inSlices,
+  type Pace,
+  snappyUncompress,
+} from '../../lib/base/index.ts';
 import { maskedCrc32c } from '../../lib/disk/index.ts';
 import { PushError } from './errors.ts';
 import type { Steps } from './steps.ts';
@@ -14,7 +20,7 @@ const chunkBytesMax = 65_536;
 const tooLarge = (bytesMax: number): PushError =>
   new PushError(413, `the decompressed body exceeds --pushgateway.max-body-size (${bytesMax} bytes)`);
 
-/** Like Pushgateway, ignores unknown encodings. Rejects with PushError. */
+/** Like Pushgateway, ignores unknown encodings. Rejects with PushError or InputLimitError. */
 export async function decompress(
   body: Buffer,
   encoding: string,
@@ -22,11 +28,12 @@ export async function decompress(
   pace: Pace,
 ): Promise<Buffer> {
   try {
-    if (encoding === 'gzip') return await promisify(gunzip)(body, { maxOutputLength: bytesMax });
-    return encoding === 'snappy' ? await inSlices(readSnappyFrames(body, bytesMax), pace) : body;
+    if (encoding === 'snappy') return await inSlices(readSnappyFrames(body, bytesMax), pace);
+    const plain = encoding === 'gzip' ? await gunzipInput(body, 'the push', bytesMax) : body;
+    if (plain === undefined) throw tooLarge(bytesMax);
+    return plain;
   } catch (error) {
-    if (error instanceof PushError) throw error;
-    if ((error as NodeJS.ErrnoException).code === 'ERR_BUFFER_TOO_LARGE') throw tooLarge(bytesMax);
+    if (error instanceof PushError || error instanceof InputLimitError) throw error;
     throw new PushError(400, `${encoding}: corrupt input: ${errorText(error)}`);
   }
 }

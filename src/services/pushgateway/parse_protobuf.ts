@@ -2,11 +2,11 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { MetricFamilySchema, MetricSchema } from '../../../proto/gen/io/prometheus/client/metrics_pb.ts';
-import { errorText } from '../../lib/base/index.ts';
+import { errorText, InputBudget, InputLimitError } from '../../lib/base/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import { PushError } from './errors.ts';
 import { metricTypes, type ParsedFamily } from './group.ts';
-import { linesMax } from './parse_text.ts';
+import { bytesOf, linesMax } from './parse_text.ts';
 import type { Steps } from './steps.ts';
 
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -26,10 +26,13 @@ export function isDelimitedProtobuf(contentType: string): boolean {
 
 export function* parseProtobuf(body: Buffer): Steps<ParsedFamily[]> {
   const families = new Map<string, ParsedFamily>();
+  const budget = new InputBudget('the push');
   let count = 0;
   try {
     for (const reader = new BinaryReader(body); reader.pos < reader.len;) {
-      const family = fromBinary(MetricFamilySchema, reader.bytes());
+      const bytes = reader.bytes();
+      budget.take(fieldCount(bytes) * bytesOf.metric + 2 * bytes.length * bytesOf.byte);
+      const family = fromBinary(MetricFamilySchema, bytes);
       count += 1 + family.metric.length;
       if (count > linesMax) throw new Error(`more than ${linesMax} metrics`);
       const type = family.type === gaugeHistogramType ? 'histogram' : metricTypes[family.type];
@@ -45,9 +48,19 @@ export function* parseProtobuf(body: Buffer): Steps<ParsedFamily[]> {
       yield;
     }
   } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     throw new PushError(400, `cannot parse the protobuf body: ${errorText(error)}`);
   }
   return [...families.values()];
+}
+
+function fieldCount(message: Uint8Array): number {
+  let count = 0;
+  for (const reader = new BinaryReader(message); reader.pos < reader.len; count++) {
+    const [field, wireType] = reader.tag();
+    reader.skip(wireType, field);
+  }
+  return count;
 }
 
 function* readMetrics(encoded: readonly Uint8Array[]): Steps<ParsedFamily['metrics']> {

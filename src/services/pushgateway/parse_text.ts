@@ -2,6 +2,7 @@
  * Parses a push in the text format. Pushgateway's grammar differs from a scraper's: it assembles summaries and
  * histograms, refuses a late TYPE line, and requires the final newline.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { clearField, create } from '@bufbuild/protobuf';
 import {
@@ -13,7 +14,8 @@ import {
   SummarySchema,
   ValueSchema,
 } from '../../../proto/gen/io/prometheus/client/metrics_pb.ts';
-import { metricNameLabel, quoteGo } from '../../lib/model/index.ts';
+import { InputBudget } from '../../lib/base/index.ts';
+import { labelsMax, metricNameLabel, quoteGo, tooManyLabels } from '../../lib/model/index.ts';
 import { PushError } from './errors.ts';
 import {
   type LabelPairs,
@@ -35,16 +37,19 @@ interface OpenFamily {
 }
 type Families = Map<string, OpenFamily>;
 
-/** Bounds the memory of parsing; a body of short lines needs a hundred times its size. */
 export const linesMax = 200_000;
+/** The memory of parsing and validating a metric, and each byte of it. */
+export const bytesOf = { metric: 700, byte: 12 } as const;
 
 export function* parseText(body: Buffer, limit: number = linesMax): Steps<ParsedFamily[]> {
   const families: Families = new Map();
+  const budget = new InputBudget('the push');
   for (let at = 0, number = 1; at < body.length; number++) {
     if (number > limit) throw new PushError(413, `the body has more than ${limit} lines`);
     const end = body.indexOf('\n', at);
     const bytes = body.subarray(at, end < 0 ? body.length : end);
     at += bytes.length + 1;
+    budget.take(bytesOf.metric + bytes.length * bytesOf.byte);
     yield;
     const line = new TextLine(bytes.toString(), number);
     line.skipBlanks();
@@ -107,6 +112,7 @@ function readSeries(line: TextLine): { name: string; labels: Map<string, string>
     if (line.take('=')) {
       if (labels.has(label)) line.fail(`duplicate label names for metric ${quoteGo(name)}`);
       if (!line.take('"')) line.fail(`expected '"' at start of label value, found '${line.next}'`);
+      if (labels.size >= labelsMax) line.fail(tooManyLabels);
       labels.set(label, line.quoted('label value'));
     } else if (name === '') name = label;
     else line.fail(`expected '=' after label name, found '${line.next}'`);

@@ -1,12 +1,10 @@
 /** A team's Alertmanager configuration as it is stored, and what it adds to the file's. */
-import { AnchoredRegex } from '../../../lib/model/index.ts';
+import { AnchoredRegex, alertRepetitionsMax } from '../../../lib/model/index.ts';
 import { decodeAlertmanagerConfig } from '../config_decoders.ts';
 import type { Route, Team } from '../config_types.ts';
 import type { Addition, AlertmanagerConfig } from '../whole_config.ts';
 import { postedFile } from './posted_config.ts';
 import { type Secrets, withSecrets } from './secrets.ts';
-
-const repetitionsMax = 2_000;
 
 export interface TeamConfig {
   /** alertmanager.yml as JSON, with a placeholder for each secret. */
@@ -27,7 +25,7 @@ export function decodeTeamConfig({
   templates,
 }: Omit<TeamConfig, 'salt' | 'routeNumbers'>): AlertmanagerConfig {
   const result = decoded.get(config) ?? {
-    ...AnchoredRegex.withBudget(repetitionsMax, () =>
+    ...AnchoredRegex.withBudget(alertRepetitionsMax, () =>
       decodeAlertmanagerConfig(withSecrets(config, secrets), postedFile),
     ),
     templateFiles: Object.entries(templates).map(([path, text]) => ({ path, text })),

@@ -1,5 +1,5 @@
 /** Blocking queries against Consul's HTTP API. */
-import { backoffMs, pause } from '../../../lib/base/index.ts';
+import { backoffMs, parseJsonReply, pause } from '../../../lib/base/index.ts';
 import { readSecret } from '../../../lib/http/index.ts';
 import { ApiClient, queryString } from '../api_client.ts';
 import type { ConsulSdConfig } from '../config/registries.ts';
@@ -62,7 +62,7 @@ export class ConsulClient {
         const tookMs = clock.monotonicMs() - startedMs;
         metrics.providers.consulDuration.observe({ endpoint: 'catalog', call: query.call }, tookMs / 1000);
         signal.throwIfAborted();
-        onResult(JSON.parse(response.text) as T);
+        onResult(parseJsonReply(response.text) as T);
         const latest = Number(response.headers['x-consul-index']) || 1;
         // The index goes backwards when Consul is restored from a snapshot.
         index = latest < index ? 0 : latest;

@@ -1,19 +1,16 @@
 /** Reads Eureka's list of applications. Loaded on first use. */
-import { XMLParser } from 'fast-xml-parser';
 import { parseGoBool } from '../../../lib/model/index.ts';
 import { ApiError } from '../errors.ts';
 import { hostPort, type Meta, tagMeta } from '../meta_labels.ts';
 import type { ListedObject } from '../polling.ts';
+import { xmlParser } from '../xml_reply.ts';
 
-const options = { parseTagValue: false, trimValues: false, htmlEntities: true };
 /** The list has no pages, so each instance is left as text and parsed in a step of its own. */
-const listParser = new XMLParser({
-  ...options,
+const parseList = xmlParser<{ applications?: { application?: { name?: string; instance?: string[] }[] } }>({
   stopNodes: ['applications.application.instance'],
   isArray: (name) => name === 'application' || name === 'instance',
 });
-const instanceParser = new XMLParser({
-  ...options,
+const parseInstance = xmlParser<{ instance: Instance }>({
   stopNodes: ['*.metadata'],
   ignoreAttributes: (name) => name !== 'enabled',
 });
@@ -45,11 +42,10 @@ export function* instancesIn(text: string): Generator<ListedObject> {
   // A truncated list would drop targets.
   if (!/<\/applications>$|<applications\s*\/>$/.test(text.trimEnd().slice(-100)))
     throw new ApiError(0, 'the response is not a complete XML list of Eureka applications');
-  const applications: { name?: string; instance?: string[] }[] =
-    listParser.parse(text).applications?.application ?? [];
+  const applications = parseList(text).applications?.application ?? [];
   for (const { name, instance = [] } of applications) {
     for (const inner of instance) {
-      const meta = instanceMeta(instanceParser.parse(`<instance>${inner}</instance>`).instance);
+      const meta = instanceMeta(parseInstance(`<instance>${inner}</instance>`).instance);
       // The copy keeps label values from retaining the whole response, of which they are slices.
       yield structuredClone({
         id: `${name}/${meta['instance']}/${meta['__address__']}`,

@@ -1,7 +1,7 @@
 /** Mirrors a Kubernetes collection with a paged list and a watch. Subscribers to the same collection share one watch. */
 import { addAbortListener } from 'node:events';
 import { StringDecoder } from 'node:string_decoder';
-import { backoffMs, errorText, pause } from '../../../lib/base/index.ts';
+import { backoffMs, errorText, parseJsonReply, pause } from '../../../lib/base/index.ts';
 import type { TakeChunk } from '../../../lib/http/index.ts';
 import { allPages, queryString } from '../api_client.ts';
 import { ApiError, hasStatus } from '../errors.ts';
@@ -207,7 +207,7 @@ class SharedWatch implements WatchedObjects<KubernetesObject> {
 
   #applyLine(line: string): void {
     try {
-      this.#apply(JSON.parse(line) as WatchEvent);
+      this.#apply(parseJsonReply(line) as WatchEvent);
     } catch (error) {
       if (error instanceof ApiError) throw error;
       throw new BadEventError(`invalid event in the watch of ${this.#resource.plural}: ${errorText(error)}`);

@@ -1,4 +1,5 @@
 /** Logs in to Keystone (Identity API v3), and lists collections of the services in its catalog. */
+import { parseJsonReply } from '../../../lib/base/index.ts';
 import { type ApiClient, allPages, listIn } from '../api_client.ts';
 import type { OpenstackSdConfig } from '../config/clouds_enterprise.ts';
 import { ApiError } from '../errors.ts';
@@ -35,7 +36,8 @@ export async function openSession(
   );
   const token = login.headers['x-subject-token'];
   if (typeof token !== 'string') throw new ApiError(0, 'identity_endpoint returned no Keystone token');
-  const catalog: CatalogEntry[] = JSON.parse(login.text).token?.catalog ?? [];
+  const reply = parseJsonReply(login.text) as { token?: { catalog?: CatalogEntry[] } };
+  const catalog = reply.token?.catalog ?? [];
   const headers = { 'x-auth-token': token, accept: 'application/json' };
   return <T>(service: Service, path: string, field: string) =>
     allPages(async (next) => {

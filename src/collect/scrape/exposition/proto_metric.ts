@@ -2,10 +2,14 @@
  * `io.prometheus.client.Metric`: one label set with the value of its family's type. Read into the same object again and
  * again. What belongs to other types than the family's is stepped over.
  */
+
+import { labelsMax, tooManyLabels } from '../../../lib/model/index.ts';
 import { enlarged } from '../enlarged.ts';
+import { ScrapeError } from '../errors.ts';
 import type { ProtoCursor } from './proto_cursor.ts';
 import { readTimestampMs } from './proto_exemplar.ts';
 import { ProtoHistogram } from './proto_histogram.ts';
+import { seriesBytesMax } from './series.ts';
 
 export type MetricType = 'counter' | 'gauge' | 'summary' | 'unknown' | 'histogram' | 'gaugehistogram';
 
@@ -52,6 +56,8 @@ export class ProtoMetric {
 
   /** Throws ExpositionError. */
   read(cursor: ProtoCursor, start: number, end: number, type: MetricType): void {
+    if (end - start > seriesBytesMax)
+      throw new ScrapeError('label_limit', `a metric is larger than ${seriesBytesMax} bytes`);
     this.#clear(type);
     const wanted = fieldOf[type];
     cursor.at = start;
@@ -61,7 +67,8 @@ export class ProtoMetric {
       if (tag === 0x0a) {
         const lengthAt = cursor.at;
         const labelEnd = cursor.window(end);
-        this.labels.push(lengthAt, labelEnd);
+        if (this.labels.push(lengthAt, labelEnd) > 2 * labelsMax)
+          throw new ScrapeError('label_limit', tooManyLabels);
         cursor.at = labelEnd;
       } else if (tag === 0x30) this.timestampMs = cursor.integer(end);
       else if (field === wanted && (tag & 7) === 2) {

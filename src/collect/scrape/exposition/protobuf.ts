@@ -3,7 +3,8 @@
  * As in the text formats, a series is looked up by bytes, so a known one allocates no string. Its key has the family's
  * name, the encoded labels and the kind of series, such as sum or bucket.
  */
-import { decodeUtf8, isValidMetricName } from '../../../lib/model/index.ts';
+import { inputBytesMax, tooLargeInput } from '../../../lib/base/index.ts';
+import { decodeUtf8, isValidMetricName, seriesLengthMax } from '../../../lib/model/index.ts';
 import { enlarged } from '../enlarged.ts';
 import { ExpositionError } from '../errors.ts';
 import { backslash } from './ascii.ts';
@@ -36,6 +37,8 @@ const typeNames: readonly Uint8Array[] = metricTypes.map((name) => new TextEncod
 type Place = readonly [start: number, end: number];
 
 const lengthBytesMax = 5;
+/** The least memory of a metric. A family is read without a pause. */
+const metricBytes = 200;
 const keyBytesMin = 256;
 /** A key ends with the series kind (1 byte), metric type (1), bucket bound or quantile (8) and name length (3). */
 const keyTailBytes = 13;
@@ -108,12 +111,14 @@ export class ProtobufReader implements ExpositionReader {
     const cursor = this.#cursor;
     const places: Record<'name' | 'help' | 'unit', Place> = { name: [0, 0], help: [0, 0], unit: [0, 0] };
     const metrics = this.#metrics;
+    const offsetsMax = (2 * inputBytesMax()) / metricBytes;
     metrics.length = 0;
     this.#type = 0;
     while (cursor.at < end) {
       const tag = cursor.tag(end, 'MetricFamily');
       if (tag === 0x22) {
         const metricEnd = cursor.window(end);
+        if (metrics.length > offsetsMax) throw tooLargeInput('a metric family');
         metrics.push(cursor.at, metricEnd);
         cursor.at = metricEnd;
       } else if (tag === 0x18) this.#type = cursor.unsigned(end);
@@ -125,6 +130,10 @@ export class ProtobufReader implements ExpositionReader {
           continue;
         }
         const textEnd = cursor.window(end);
+        if (textEnd - cursor.at > seriesLengthMax)
+          throw new ExpositionError(
+            `the ${which} of a metric family is larger than ${seriesLengthMax} bytes`,
+          );
         places[which] = [cursor.at, textEnd];
         cursor.at = textEnd;
       }

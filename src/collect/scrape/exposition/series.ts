@@ -3,6 +3,8 @@
  * finds where it ends without understanding it; `parseSeries` understands it, and is needed only
  * for bytes that were never seen: equal bytes parse equally.
  */
+import { labelsMax, seriesLengthMax, tooLongLabels, tooManyLabels } from '../../../lib/model/index.ts';
+import { ScrapeError } from '../errors.ts';
 import {
   backslash,
   braceClose,
@@ -21,6 +23,9 @@ import {
 } from './ascii.ts';
 import { normalizeBucketLabels } from './normalize.ts';
 import type { ExpositionOptions, ExpositionSink, TextSource } from './sink.ts';
+
+/** A character takes at most three bytes. The exact length is checked after relabeling. */
+export const seriesBytesMax: number = 4 * seriesLengthMax;
 
 /** What the two text formats do differently inside the braces. */
 export interface SeriesDialect {
@@ -121,6 +126,7 @@ export function parseSeries(
   texts: TextSource,
 ): ParsedSeries {
   const nameEnd = metricNameEnd(body, at);
+  if (nameEnd - at > seriesLengthMax) throw new ScrapeError('label_limit', tooLongLabels);
   const name = nameEnd > at ? texts.text(body, at, nameEnd) : undefined;
   const next = dialect.blanks ? skipBlanks(body, nameEnd) : nameEnd;
   if (body[next] !== braceOpen) {
@@ -153,6 +159,8 @@ export function parseBraces(body: Uint8Array, at: number, dialect: SeriesDialect
   while (body[cursor] !== braceClose) {
     const isQuoted = body[cursor] === quote;
     const nameEnd = isQuoted ? quotedEnd(body, cursor, dialect) : labelNameEnd(body, cursor);
+    if (labels.length >= 2 * labelsMax) throw new ScrapeError('label_limit', tooManyLabels);
+    if (nameEnd - at > seriesBytesMax) throw new ScrapeError('label_limit', tooLongLabels);
     if (nameEnd === cursor) throw expositionError(body, cursor, 'expected label name');
     const name = isQuoted
       ? quotedText(texts, body, cursor, nameEnd, 'invalid UTF-8 label name')
@@ -166,6 +174,7 @@ export function parseBraces(body: Uint8Array, at: number, dialect: SeriesDialect
       cursor = blanks(cursor + 1);
       if (body[cursor] !== quote) throw expositionError(body, cursor, 'expected label value');
       const valueEnd = quotedEnd(body, cursor, dialect);
+      if (valueEnd - at > seriesBytesMax) throw new ScrapeError('label_limit', tooLongLabels);
       labels.push(name, quotedText(texts, body, cursor, valueEnd, 'invalid UTF-8 label value'));
       cursor = blanks(valueEnd);
     }

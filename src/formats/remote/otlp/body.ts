@@ -1,17 +1,11 @@
 /** An OTLP metrics request as it came over HTTP: compressed or not, protobuf or JSON. */
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
-import { errorText } from '../../../lib/base/index.ts';
+import { errorText, gunzipInput, InputLimitError } from '../../../lib/base/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { checkOtlpProtobuf } from './check_protobuf.ts';
 import { readOtlpJson } from './read_json.ts';
 
 /** Bytes of a request, uncompressed. */
 const requestBytesMax = 64 * 1024 * 1024;
-const chunkBytes = { min: 16 * 1024, max: 1024 * 1024 } as const;
-const usualRatio = 16;
-
-const gunzipped = promisify(gunzip);
 
 export interface OtlpBody {
   readonly bytes: Uint8Array;
@@ -19,7 +13,7 @@ export interface OtlpBody {
   readonly isJson: boolean;
 }
 
-/** The request as valid protobuf. Rejects with RemoteRequestError: `gzip_corrupt`, `message_malformed`, `request_too_large`. */
+/** The request as valid protobuf. Rejects with InputLimitError, or RemoteRequestError: `gzip_corrupt`, `message_malformed`, `request_too_large`. */
 export async function readOtlpBody({ bytes, isGzip, isJson }: OtlpBody): Promise<Uint8Array> {
   const plain = isGzip ? await uncompressed(bytes) : bytes;
   if (isJson) return readOtlpJson(plain);
@@ -28,16 +22,12 @@ export async function readOtlpBody({ bytes, isGzip, isJson }: OtlpBody): Promise
 }
 
 async function uncompressed(bytes: Uint8Array): Promise<Uint8Array> {
-  // Each chunk of output is a round trip to the thread pool.
-  const chunkSize = Math.min(chunkBytes.max, Math.max(chunkBytes.min, bytes.length * usualRatio));
-  try {
-    return await gunzipped(bytes, { chunkSize, maxOutputLength: requestBytesMax });
-  } catch (error) {
-    if (error instanceof RangeError) {
-      const message = `the body uncompresses to more than ${requestBytesMax} bytes`;
-      throw new RemoteRequestError(remoteErrorCodes.tooLarge, message, { cause: error });
-    }
+  const plain = await gunzipInput(bytes, 'the request', requestBytesMax).catch((error: unknown) => {
+    if (error instanceof InputLimitError) throw error;
     const message = `the body is not valid gzip: ${errorText(error)}`;
     throw new RemoteRequestError(remoteErrorCodes.gzip, message, { cause: error });
-  }
+  });
+  if (plain !== undefined) return plain;
+  const message = `the body uncompresses to more than ${requestBytesMax} bytes`;
+  throw new RemoteRequestError(remoteErrorCodes.tooLarge, message);
 }

@@ -1,7 +1,7 @@
-/** Decodes the parts of a request that have texts. All functions throw RemoteRequestError: `message_malformed`. */
+/** Decodes the parts of a request that have texts. All functions throw InputLimitError, and RemoteRequestError: `message_malformed`. */
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
 import * as otlp from '../../../../proto/gen/otlp/metrics_pb.ts';
-import { errorText } from '../../../lib/base/index.ts';
+import { errorText, InputBudget } from '../../../lib/base/index.ts';
 import { type BatchExemplar, exemplarLabels, isExemplarTooLong } from '../../../lib/model/index.ts';
 import {
   type Attributes,
@@ -12,6 +12,9 @@ import {
   Temporality,
 } from './model.ts';
 import { valueText } from './value_text.ts';
+
+/** Two bytes may be a message, which becomes several objects. */
+const expansionMax = 100;
 
 export function decodeResource(bytes: Uint8Array): Attributes {
   return attributesOf(decode(otlp.ResourceMetricsSchema, bytes).resource?.attributes);
@@ -58,6 +61,7 @@ export function decodeExemplar(bytes: Uint8Array): Omit<BatchExemplar, 'ref'> | 
 }
 
 function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): MessageShape<Schema> {
+  new InputBudget('a list of attributes').take(bytes.length * expansionMax);
   try {
     return fromBinary(schema, bytes, { readUnknownFields: false, recursionLimit: messageDepthMax });
   } catch (error) {

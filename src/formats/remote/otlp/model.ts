@@ -1,4 +1,5 @@
 /** The parts of OTLP metrics (opentelemetry-proto, metrics/v1) that name series, and the limits of a request. */
+import { InputBudget } from '../../../lib/base/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 
 /** Keys and values as text, in the order in which they came. */
@@ -35,14 +36,25 @@ export function malformed(reason: string): RemoteRequestError {
 export const messageDepthMax = 202;
 /** Data points, exemplars, buckets and attributes of one request together; each is an object or a number in memory. */
 const partsMax = 5_000_000;
+/** A part's place in a list of offsets or counts. */
+const partBytes = 24;
+const partsPerLot = 5_000;
 
 /** Counts what a request is made of, since few bytes may be many objects. */
 export class PartCounter {
+  readonly #budget = new InputBudget('the request');
   #count = 0;
+  #granted = 0;
 
-  /** Throws RemoteRequestError: `request_too_large`. */
+  /** Throws InputLimitError, and RemoteRequestError: `request_too_large`. */
   add(): void {
-    if (++this.#count <= partsMax) return;
+    if (++this.#count > this.#granted) this.#grant();
+  }
+
+  #grant(): void {
+    this.#budget.take(partsPerLot * partBytes);
+    this.#granted += partsPerLot;
+    if (this.#count <= partsMax) return;
     const message = `the request has more than ${partsMax} data points, attributes and buckets`;
     throw new RemoteRequestError(remoteErrorCodes.tooLarge, message);
   }

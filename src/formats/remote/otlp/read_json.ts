@@ -4,9 +4,8 @@
  */
 import { fromJson, type JsonValue, toBinary } from '@bufbuild/protobuf';
 import { MetricsRequestSchema } from '../../../../proto/gen/otlp/metrics_pb.ts';
-import { errorText, jsonText, parseFirstValue } from '../../../lib/base/index.ts';
+import { CodedError, errorText, jsonText, parseFirstValue } from '../../../lib/base/index.ts';
 import { parseFloatText } from '../../../lib/model/index.ts';
-import { RemoteRequestError } from '../errors.ts';
 import { malformed, messageDepthMax, PartCounter } from './model.ts';
 
 const idFields = new Set(['traceId', 'spanId', 'trace_id', 'span_id']);
@@ -23,17 +22,21 @@ const floatFields = new Set([
 /** JSON.parse would round these, which can move a sample to the millisecond before. */
 const longIntegers = /((?:Nano|_nano|intValue|int_value)"\s*:\s*)(-?\d{16,19})(?=\s*[,}])/g;
 
-/** Throws RemoteRequestError: `message_malformed`, `request_too_large`. */
+/** The JSON's values, the messages made of them, and the pieces of their encoding. */
+const copies = 3;
+
+/** Throws InputLimitError, and RemoteRequestError: `message_malformed`, `request_too_large`. */
 export function readOtlpJson(bytes: Uint8Array): Uint8Array {
   try {
-    const json = (parseFirstValue(jsonText(bytes).replace(longIntegers, '$1"$2"')) ?? {}) as JsonValue;
+    const text = jsonText(bytes, { copies }).replace(longIntegers, '$1"$2"');
+    const json = (parseFirstValue(text) ?? {}) as JsonValue;
     prepare(json, new PartCounter());
     return toBinary(
       MetricsRequestSchema,
       fromJson(MetricsRequestSchema, json, { ignoreUnknownFields: true, recursionLimit: messageDepthMax }),
     );
   } catch (error) {
-    throw error instanceof RemoteRequestError ? error : malformed(errorText(error));
+    throw error instanceof CodedError ? error : malformed(errorText(error));
   }
 }
 

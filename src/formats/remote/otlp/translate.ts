@@ -8,6 +8,7 @@ import {
   type FloatHistogram,
   formatFloat,
   HistogramError,
+  type Labels,
   setStaleNaN,
 } from '../../../lib/model/index.ts';
 import { ProtoReader } from '../proto_reader.ts';
@@ -33,6 +34,9 @@ export interface DecodedOtlp extends DecodedRemoteWrite {
 
 /** The order of the series of a classic histogram or a summary. Other points have only one. */
 const Slot = { Only: 0, Sum: 0, Count: 1, Bounds: 2 } as const;
+
+/** The memory of a data point's place and time, and of an attribute while its labels are built. */
+const bytesOf = { point: 80, attribute: 16 } as const;
 
 export class Translation {
   readonly #reader: ProtoReader;
@@ -116,6 +120,7 @@ export class Translation {
 
   #addMetric(at: number): void {
     const points = readMetric(this.#reader, at, this.#known.metric);
+    this.#assembly.budget.take(points.length * bytesOf.point);
     const family = this.#known.family();
     const { kind, refusal, metadata, isSummed } = family;
     if (refusal !== undefined) this.#drop(refusal, kind === undefined ? 1 : points.length);
@@ -189,6 +194,8 @@ export class Translation {
       this.#drop(error.message);
       return;
     }
+    this.#assembly.countObject();
+    this.#assembly.countHistogram(histogram);
     this.#findOnlySeries(metadata.metric);
     const at = this.#addSample(Slot.Only, histogram);
     if (at >= 0) this.#assembly.columns.setHistogram(at, histogram);
@@ -208,7 +215,7 @@ export class Translation {
     const assembly = this.#assembly;
     const series = this.#known.series(slot);
     if (series === invalidSeries) {
-      this.#drop('a series has labels that are not valid');
+      this.#drop('a series has labels that are not valid, or too large');
       return -1;
     }
     const { timestampMs } = this.#point;
@@ -217,7 +224,7 @@ export class Translation {
       if (histogram === undefined) assembly.addZeroSample(this.#zeroMs, timestampMs);
       else assembly.addZeroHistogram(this.#zeroMs, timestampMs, histogram);
     }
-    const at = assembly.columns.add(0, timestampMs);
+    const at = assembly.addSample(timestampMs);
     if (series === refusedSeries) {
       const { labels, reason } = this.#known.refusal(slot);
       assembly.refuseSeries(labels, at, reason);
@@ -237,6 +244,9 @@ export class Translation {
     const reader = this.#reader;
     if (this.#point.exemplars.length === 0) return;
     const exemplars = this.#point.exemplars.flatMap((at) => {
+      this.#assembly.countObject();
+      // The search for its bucket takes time, which this limits too.
+      this.#assembly.budget.take(buckets?.length ?? 0);
       const end = enter(reader, at);
       return decodeExemplar(reader.bytes.subarray(reader.at, end)) ?? [];
     });
@@ -255,24 +265,32 @@ export class Translation {
     this.#dropped.points += points;
   }
 
+  /** Undefined if the labels are not valid, or too large. */
+  #labelsOf(...parts: Parameters<typeof seriesLabels>): Labels | undefined {
+    const labels = seriesLabels(...parts);
+    return this.#assembly.countSeries(labels?.flat ?? [...parts[0]].flat()) === undefined
+      ? labels
+      : undefined;
+  }
+
   #findOnlySeries(name: string): void {
-    if (!this.#known.findPoint()) this.#known.define([seriesLabels(this.#pointLabels(), name)]);
+    if (!this.#known.findPoint()) this.#known.define([this.#labelsOf(this.#pointLabels(), name)]);
   }
 
   #defineWithBounds(name: string, boundedName: string, label: string): void {
     const base = this.#pointLabels();
     this.#known.define([
-      seriesLabels(base, `${name}_sum`),
-      seriesLabels(base, `${name}_count`),
+      this.#labelsOf(base, `${name}_sum`),
+      this.#labelsOf(base, `${name}_count`),
       ...Array.from(this.#point.bounds.view(), (bound) =>
-        seriesLabels(base, boundedName, [label, formatFloat(bound)]),
+        this.#labelsOf(base, boundedName, [label, formatFloat(bound)]),
       ),
     ]);
   }
 
   #defineTargetInfo(scopes: readonly number[]): void {
     const base = this.#resourceLabels().ofTarget(this.#rules.keepIdentifyingAttributes);
-    const info = base && seriesLabels(base, targetInfoName);
+    const info = base && this.#labelsOf(base, targetInfoName);
     const fitted = info && this.#fitTargetInfo(info, this.#allPointLabels(scopes));
     if (fitted === info) {
       this.#known.define(base === undefined ? [] : [info]);
@@ -312,6 +330,7 @@ export class Translation {
       decodeAttributes(this.#known.attributes.bytes),
       this.#scope,
     );
+    this.#assembly.budget.take(labels.size * bytesOf.attribute);
     if (this.#rules.typeAndUnitLabels === true) {
       const { type, unit } = this.#known.family().metadata;
       if (type !== 'unknown') labels.set('__type__', type);

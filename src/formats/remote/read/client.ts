@@ -1,6 +1,6 @@
 /** The client's side of remote read: its request, and both kinds of response. */
 
-import { snappyCompress } from '../../../lib/base/index.ts';
+import { InputBudget, snappyCompress } from '../../../lib/base/index.ts';
 import { crc32c } from '../../../lib/disk/index.ts';
 import {
   decodeBytes,
@@ -97,6 +97,9 @@ function readLabel(reader: ProtoReader, end: number, isLenient: boolean): [strin
   return pair;
 }
 
+/** The memory of a sample, and of a series, label, chunk or histogram without its contents. */
+const bytesOf = { sample: 64, object: 160 } as const;
+
 /** Decodes a snappy block of `ReadResponse`. Throws when it is malformed, or larger than `bytesMax` uncompressed. */
 export function* sampledSeries(
   body: Uint8Array,
@@ -105,8 +108,10 @@ export function* sampledSeries(
 ): Generator<SeriesColumns> {
   const reader = new ProtoReader(uncompressBody(body, bytesMax));
   const windows: [number, number][] = [];
+  const budget = new InputBudget('the response');
   eachMessage(reader, reader.length, 0x0a, (resultEnd) =>
     eachMessage(reader, resultEnd, 0x0a, (end) => {
+      budget.take(bytesOf.object);
       windows.push([reader.at, end]);
       reader.seek(end);
     }),
@@ -123,7 +128,9 @@ function readSampled(reader: ProtoReader, end: number, isLenient: boolean): Seri
   const times: number[] = [];
   const words: number[] = [];
   let histograms: HistogramPacker | undefined;
+  const budget = new InputBudget('a series of the response');
   eachField(reader, end, (tag) => {
+    budget.take(tag === 0x12 ? bytesOf.sample : bytesOf.object);
     if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end), isLenient));
     if (tag === 0x12) return readSample(reader, reader.window(end), times, words);
     if (tag !== 0x22) return false;
@@ -175,15 +182,25 @@ export function* chunkedSeries(
       throw new Error('a frame has a wrong checksum');
     reader.seek(start);
     const series: ChunkedSeries[] = [];
-    eachMessage(reader, end, 0x0a, (seriesEnd) => series.push(readChunked(reader, seriesEnd, isLenient)));
+    const budget = new InputBudget('a frame of the response');
+    eachMessage(reader, end, 0x0a, (seriesEnd) =>
+      series.push(readChunked(reader, seriesEnd, isLenient, budget)),
+    );
     yield* series;
   }
 }
 
-function readChunked(reader: ProtoReader, end: number, isLenient: boolean): ChunkedSeries {
+function readChunked(
+  reader: ProtoReader,
+  end: number,
+  isLenient: boolean,
+  budget: InputBudget,
+): ChunkedSeries {
+  budget.take(bytesOf.object);
   const pairs: [string, string][] = [];
   const chunks: ChunkedSeries['chunks'][number][] = [];
   eachField(reader, end, (tag) => {
+    budget.take(bytesOf.object);
     if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end), isLenient));
     return tag === 0x12 && chunks.push(readChunk(reader, reader.window(end)));
   });

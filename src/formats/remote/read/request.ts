@@ -1,5 +1,6 @@
 /** Decodes a remote read request: a snappy block of `prometheus.ReadRequest`. */
 
+import { InputBudget } from '../../../lib/base/index.ts';
 import { compareBytes, Matcher, MatchType } from '../../../lib/model/index.ts';
 import { RemoteRequestError, remoteErrorCodes } from '../errors.ts';
 import { knownFields } from '../known_fields.ts';
@@ -11,6 +12,8 @@ const requestBytesMax = 32 * 1024 * 1024;
 /** Each query is a selection, and can take as few as six bytes. */
 const queriesMax = 1_000;
 const matchersMax = 10_000;
+/** Each selection prints its matchers, and sends them to the other workers. */
+const bytesOf = { matcher: 1_000, character: 16 } as const;
 
 const requestQuery = 0x0a;
 const requestType = 0x10;
@@ -49,13 +52,16 @@ export interface ReadRequest {
 }
 
 /**
- * Throws RemoteRequestError: `snappy_corrupt`, `message_malformed`, `request_too_large`, `response_type`; BadRegexError.
+ * Throws RemoteRequestError: `snappy_corrupt`, `message_malformed`, `request_too_large`, `response_type`; BadRegexError,
+ * InputLimitError.
  */
 export function decodeReadRequest(
   body: Uint8Array,
   externalLabels: Readonly<Record<string, string>>,
 ): ReadRequest {
   const reader = new ProtoReader(uncompressBody(body, requestBytesMax));
+  const budget = new InputBudget('the request');
+  budget.take(reader.length * bytesOf.character);
   const queries: ReadQuery[] = [];
   const accepted: number[] = [];
   const accept = (end: number): void => {
@@ -67,7 +73,7 @@ export function decodeReadRequest(
     const tag = reader.tag(end);
     if (tag === requestQuery) {
       if (queries.length >= queriesMax) throw tooMany(queriesMax, 'queries');
-      queries.push(readQuery(reader, reader.window(end), externalLabels));
+      queries.push(readQuery(reader, reader.window(end), externalLabels, budget));
     } else if (tag === requestType) accept(end);
     else if (tag === requestTypes)
       for (const listEnd = reader.window(end); reader.at < listEnd;) accept(listEnd);
@@ -88,6 +94,7 @@ function readQuery(
   reader: ProtoReader,
   end: number,
   externalLabels: Readonly<Record<string, string>>,
+  budget: InputBudget,
 ): ReadQuery {
   let fromMs = 0;
   let toMs = 0;
@@ -100,6 +107,7 @@ function readQuery(
     else if (tag === queryHints) hinted = readHints(reader, reader.window(end));
     else if (tag === queryMatcher) {
       if (matchers.length >= matchersMax) throw tooMany(matchersMax, 'matchers in a query');
+      budget.take(bytesOf.matcher);
       matchers.push(readMatcher(reader, reader.window(end), externalLabels));
     } else reader.skipUnknown(tag, end, knownFields.query);
   }

@@ -275,6 +275,10 @@ export class LabelsBuilder {
     for (let i = 0; i < flat.length; i += 2) this.#values.set(flat[i] as string, flat[i + 1] as string);
   }
 
+  get size(): number {
+    return this.#values.size;
+  }
+
   get(name: string): string {
     return this.#values.get(name) ?? '';
   }

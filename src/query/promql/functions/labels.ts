@@ -7,16 +7,26 @@ import { inSlices } from '../../../lib/base/index.ts';
 import {
   AnchoredRegex,
   isValidLabelName,
+  joinedValues,
   type Labels,
   labelCache,
+  labelsLength,
   metadataLabels,
   metricNameLabel,
+  RegexLimitError,
+  seriesLengthMax,
+  tooLongLabels,
 } from '../../../lib/model/index.ts';
 import { type CallExpr, ExecutionError, SeriesApartError } from '../../../lib/promql/index.ts';
 import type { Evaluator } from '../eval/context.ts';
 import { mergeSameLabels, takeAll, type VectorValue, withLabels } from '../eval/values.ts';
 import type { StepSeries } from '../types.ts';
 import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from './function.ts';
+
+/** The estimate of a series' memory covers labels of this length. */
+const coveredLength = 1024;
+/** A label is also encoded for the coordinator, and for the response. */
+const labelCopies = 3;
 
 /** Sets a label of each series for which `valueFor` gives a value; '' deletes it. `recipe` must determine `valueFor`. */
 async function relabelled(
@@ -28,7 +38,12 @@ async function relabelled(
 ): Promise<VectorValue> {
   const labelsOf = labelCache.memoize(JSON.stringify([target, recipe]), (labels) => {
     const value = valueFor(labels);
-    return value === undefined ? labels : labels.with(target, value);
+    if (value === undefined) return labels;
+    const result = labels.with(target, value);
+    const length = labelsLength(result.flat);
+    if (length > seriesLengthMax) throw new ExecutionError(`${recipe[0]}(): ${tooLongLabels}`);
+    if (length > coveredLength) context.options.charge(labelCopies * (target.length + value.length));
+    return result;
   });
   const relabel = (one: StepSeries): StepSeries => {
     const result = withLabels(one, labelsOf(one.labels));
@@ -56,11 +71,12 @@ async function operandOf(call: CallExpr, evaluator: Evaluator, target: string): 
   return series;
 }
 
-function compileRegex(pattern: string): AnchoredRegex {
+function compileRegex(pattern: string, replacement: string): AnchoredRegex {
   try {
-    return AnchoredRegex.compile(pattern);
+    return AnchoredRegex.ofRequest(() => AnchoredRegex.compile(pattern, replacement.includes('$')));
   } catch (cause) {
-    throw new ExecutionError(`invalid regular expression in label_replace(): ${pattern}`, { cause });
+    const reason = cause instanceof RegexLimitError ? cause.message : pattern;
+    throw new ExecutionError(`invalid regular expression in label_replace(): ${reason}`, { cause });
   }
 }
 
@@ -72,7 +88,7 @@ const labelReplace: FunctionSpec = {
     const replacement = await stringArgument(call, evaluator, 2);
     const source = await stringArgument(call, evaluator, 3);
     const pattern = await stringArgument(call, evaluator, 4);
-    const regex = compileRegex(pattern);
+    const regex = compileRegex(pattern, replacement);
     if (!isValidLabelName(target)) {
       throw new ExecutionError(`invalid destination label name in label_replace(): ${target}`);
     }
@@ -109,7 +125,7 @@ const labelJoin: FunctionSpec = {
       series,
       target,
       [call.func, separator, ...sources],
-      (labels) => sources.map((name) => labels.get(name)).join(separator),
+      (labels) => joinedValues(labels, sources, separator),
       evaluator,
     );
   },

@@ -1,6 +1,6 @@
 /** Checks that posted bodies are JSON and match the API's schema. The backend validates the values. */
 import type { FastifyRequest } from 'fastify';
-import { errorText } from '../../../lib/base/index.ts';
+import { errorText, InputLimitError } from '../../../lib/base/index.ts';
 import { parseGoUrl } from '../../../lib/config/index.ts';
 import { goJson } from '../go_json.ts';
 import { type Fields, goFields, isFields, parseBody, readTexts } from './go_decoding.ts';
@@ -19,7 +19,7 @@ function jsonBody(request: FastifyRequest, name: string): unknown {
   try {
     return parseBody(bytes);
   } catch (error) {
-    throw unreadable(name, errorText(error));
+    throw error instanceof InputLimitError ? error : unreadable(name, errorText(error));
   }
 }
 

@@ -1,5 +1,6 @@
 /** Matches keys to fields as Go's encoding/json does, since senders rely on what it lets pass. */
 import { jsonText, parseFirstValue } from '../../../lib/base/index.ts';
+import { labelsMax } from '../../../lib/model/index.ts';
 
 export type Fields = Record<string, unknown>;
 
@@ -7,11 +8,14 @@ export function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
+/** The control thread parses the body without a pause. The values suffice for 50,000 alerts with 35 labels and annotations each. */
+const limits = { copies: 3, valuesMax: 2_000_000, fieldsMax: labelsMax };
+
 const labelSetKeys = /"(labels|annotations)"(?=\s*:\s*\{)/g;
 
-/** The body's value, for `goFields`. Throws SyntaxError. */
+/** The body's value, for `goFields`. Throws SyntaxError or InputLimitError. */
 export function parseBody(bytes: Uint8Array): unknown {
-  const text = jsonText(bytes);
+  const text = jsonText(bytes, limits);
   const plain = parseFirstValue(text);
   let count = 0;
   for (const item of Array.isArray(plain) ? plain : [plain])

@@ -1,6 +1,7 @@
 /** The Alertmanager API as one caller may use it: alerts and silences outside their scope do not exist for them. */
 import { CodedError } from '../../../lib/base/index.ts';
 import {
+  AnchoredRegex,
   isWithinScope,
   Labels,
   Matcher,
@@ -206,8 +207,12 @@ function scopedSilences(
     silence,
     silences: async (filter) => ((await all.silences(filter)) as Silence[]).filter(isOwn),
     async postSilence(given) {
-      const posted = withTenant(given as Silence, tenant);
-      if (!isOwn(posted))
+      // The silence has not been validated yet, so only the memory of its patterns is limited here.
+      const posted = AnchoredRegex.withBudget(Infinity, () => {
+        const whole = withTenant(given as Silence, tenant);
+        return isOwn(whole) ? whole : undefined;
+      });
+      if (posted === undefined)
         throw forbidden(
           `the silence must include the matchers of one of your selectors: ${scopeText(scope)}`,
         );

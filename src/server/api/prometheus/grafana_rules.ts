@@ -80,7 +80,8 @@ export class GrafanaRules {
 
   /** Restores the fields that were hidden from Grafana to the group that it saves. Throws CodedError. */
   async complete(namespace: string, text: string): Promise<string> {
-    const document = parseDocument(text, { version: '1.1' });
+    // The package's search for repeated keys is quadratic. The backend reports them.
+    const document = parseDocument(text, { version: '1.1', uniqueKeys: false });
     const rules = isMap(document.contents) && document.get('rules');
     // The backend reports the syntax error.
     if (document.errors.length > 0 || !isSeq(rules)) return text;

@@ -4,7 +4,7 @@ import { CodedError, errorText } from '../../../lib/base/index.ts';
 import { ConfigError, decode, decodeYaml } from '../../../lib/config/index.ts';
 import type { RuleAuthor } from '../../../lib/model/index.ts';
 import { auditNotes, needs } from '../access.ts';
-import { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from '../documents.ts';
+import { authorOf, documentStatus, expectedVersion, noteChange, toYaml, yamlBodyText } from '../documents.ts';
 import { ApiError } from '../errors.ts';
 import { Params } from '../params.ts';
 import { plainError, statusOf } from '../refusals.ts';
@@ -51,7 +51,7 @@ const body = decode.object<Files>({
 
 function filesOf(request: FastifyRequest): Files {
   try {
-    const files = decodeYaml(bodyText(request), body, { file: 'body' }, body.initial()).value;
+    const files = decodeYaml(yamlBodyText(request), body, { file: 'body' }, body.initial()).value;
     if (Object.values(files.templates).reduce((sum, { length }) => sum + length, 0) > bodyBytesMax)
       throw new Error('its aliases make the templates too large');
     return files;

@@ -15,7 +15,7 @@ import {
   RemoteWrite2Decoder,
   RemoteWriteDecoder,
 } from '../../../formats/remote/index.ts';
-import { assert, FairPool, systemRandom } from '../../../lib/base/index.ts';
+import { assert, FairPool, InputLimitError, systemRandom } from '../../../lib/base/index.ts';
 import { TextCache } from '../../../lib/model/index.ts';
 import type { ClusterView, OtlpRequest, RemoteWriteRequest } from '../../shards/index.ts';
 import { isPlacementOf, Placer } from '../batch_split.ts';
@@ -151,7 +151,7 @@ export class Decoders {
       return decode();
     } catch (error) {
       // A bug may have left the cache half updated.
-      if (!(error instanceof RemoteRequestError)) this.#forget([key]);
+      if (!(error instanceof RemoteRequestError || error instanceof InputLimitError)) this.#forget([key]);
       throw error;
     } finally {
       if (this.#decoders.has(key))

@@ -8,7 +8,7 @@ import {
   type Relabeled,
   RemoteRequestError,
 } from '../../../formats/remote/index.ts';
-import { errorText, type Logger } from '../../../lib/base/index.ts';
+import { errorText, InputLimitError, type Logger } from '../../../lib/base/index.ts';
 import type { WriteBatch } from '../../../lib/model/index.ts';
 import type { RemoteWriteOutcome } from '../../shards/index.ts';
 import { SampleVerdict } from '../../tsdb/index.ts';
@@ -56,6 +56,8 @@ export const emptyTally: WriteTally = {
  */
 export function tallyOfError(error: unknown, log: Logger): WriteTally {
   if (error instanceof RemoteRequestError) return { ...emptyTally, decodeError: errorText(error) };
+  if (error instanceof InputLimitError)
+    return { ...emptyTally, [error.isTemporary ? 'unavailableError' : 'decodeError']: error.message };
   log.error({ err: error }, 'Failed to process a write; its sender is told to retry');
   return { ...emptyTally, unavailableError: `internal error: ${errorText(error)}` };
 }

@@ -1,6 +1,6 @@
 /** Reads by Prometheus' remote read protocol: as streamed chunks where the server offers them, or else as samples. */
 import { chunkedSeries, encodeReadRequest, sampledSeries } from '../../../../formats/remote/index.ts';
-import { errorText, snappySize } from '../../../../lib/base/index.ts';
+import { errorText, InputBudget, InputLimitError, snappySize } from '../../../../lib/base/index.ts';
 import type { Reply } from '../../../../lib/http/index.ts';
 import { type ExternalLabels, onOwnLabel, type SeriesClass, seriesClasses } from './external_labels.ts';
 import type { Protocol, Selection, SeriesSink } from './protocol.ts';
@@ -95,6 +95,7 @@ function* decoded<T>(items: Iterable<T>, bytes: Uint8Array): Generator<T> {
   try {
     yield* items;
   } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     throw incompleteResponse(appendedText(bytes) ?? errorText(error));
   }
 }
@@ -109,6 +110,7 @@ class FrameReader implements BodyReader<void> {
   readonly #onFrames: (frames: Uint8Array) => void;
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
+  #budget = new InputBudget('a frame of the response');
   /** The first pending frame has at least this size. */
   #neededBytes = 1;
 
@@ -117,6 +119,7 @@ class FrameReader implements BodyReader<void> {
   }
 
   take(chunk: Uint8Array): void {
+    this.#budget.take(2 * chunk.length);
     this.#pending.push(chunk);
     this.#pendingBytes += chunk.length;
     if (this.#pendingBytes < this.#neededBytes) return;
@@ -131,7 +134,9 @@ class FrameReader implements BodyReader<void> {
     if (this.#neededBytes > frameBytesMax) throw incompleteResponse('a frame has an impossible length');
     this.#pending = end === bytes.length ? [] : [bytes.subarray(end)];
     this.#pendingBytes = bytes.length - end;
-    if (end > 0) this.#onFrames(bytes.subarray(0, end));
+    if (end === 0) return;
+    this.#budget = new InputBudget(this.#budget.subject);
+    this.#onFrames(bytes.subarray(0, end));
   }
 
   end(): void {

@@ -1,5 +1,7 @@
 /** What a Prometheus' own configuration says about the samples that it returns. */
 import { parse } from 'yaml';
+import { InputBudget } from '../../../../lib/base/index.ts';
+import { checkYaml } from '../../../../lib/config/index.ts';
 import { parseDuration } from '../../../../lib/model/index.ts';
 import type { ExternalLabels } from './external_labels.ts';
 import { SourceError } from './source_error.ts';
@@ -27,7 +29,9 @@ export async function serverConfigOf(
   if (typeof text !== 'string') return undefined;
   // The whole file can have megabytes.
   const sections = text.match(/^(global|storage):.*(\n( .*)?)*/gm) ?? [];
-  const config = parse(sections.join('\n'), { schema: 'failsafe', logLevel: 'error' });
+  const yaml = sections.join('\n');
+  checkYaml(yaml, new InputBudget("the server's configuration"));
+  const config = parse(yaml, { schema: 'failsafe', uniqueKeys: false, logLevel: 'error' });
   const labels: [string, string][] = Object.entries(config?.global?.external_labels ?? {});
   // Prometheus shows the window in milliseconds under a name of its own, and as the user wrote it.
   const { outofordertimewindow: shown, out_of_order_time_window: written = '0' } =

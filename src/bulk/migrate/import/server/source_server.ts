@@ -1,5 +1,13 @@
 /** Sends requests to the server that history is read from, and repeats those that fail for a passing reason. */
-import { type Backoff, backoffMs, type Clock, delay } from '../../../../lib/base/index.ts';
+import {
+  type Backoff,
+  backoffMs,
+  type Clock,
+  delay,
+  InputBudget,
+  InputLimitError,
+  parseJsonReply,
+} from '../../../../lib/base/index.ts';
 import {
   type AwsSigner,
   BodyBeginning,
@@ -13,6 +21,7 @@ import {
   shownUrl,
 } from '../../../../lib/http/index.ts';
 import { decodeBytes } from '../../../../lib/model/index.ts';
+import { ListShrinker } from './long_list.ts';
 import type { ServerSettings } from './settings.ts';
 import { incompleteResponse, SourceError, statusError } from './source_error.ts';
 
@@ -81,10 +90,22 @@ export class SourceServer {
     this.#options = options;
   }
 
-  /** The `data` of a GET request to the Prometheus API. A response with warnings counts as a failure. */
-  data(path: string, parameters: Readonly<Record<string, string>>, signal: AbortSignal): Promise<unknown> {
+  /**
+   * The `data` of a GET request to the Prometheus API. A response with warnings counts as a failure. `shrink`
+   * replaces each item of its lists as soon as that has arrived.
+   */
+  data(
+    path: string,
+    parameters: Readonly<Record<string, string>>,
+    signal: AbortSignal,
+    shrink?: (item: never) => unknown,
+  ): Promise<unknown> {
     const query = String(new URLSearchParams(parameters));
-    return this.request({ path: query === '' ? path : `${path}?${query}` }, () => wholeBody(apiData), signal);
+    const read = (): BodyReader<unknown> => {
+      const [body, shrinker] = [wholeBody(apiData), shrink && new ListShrinker(shrink)];
+      return { take: (chunk) => body.take(shrinker?.take(chunk) ?? chunk), end: body.end };
+    };
+    return this.request({ path: query === '' ? path : `${path}?${query}` }, read, signal);
   }
 
   text(path: string, signal: AbortSignal): Promise<string> {
@@ -105,8 +126,9 @@ export class SourceServer {
       if (pauseMs > 0) await delay(clock, pauseMs, signal);
       try {
         return await this.#attempt(request, read, signal);
-      } catch (error) {
+      } catch (thrown) {
         signal.throwIfAborted();
+        const error = thrown instanceof InputLimitError ? new SourceError('limit', thrown.message) : thrown;
         if (!(error instanceof SourceError)) throw error;
         const reason = `${this.url}${request.path.replace(/\?.*/, '')}: ${error.message}`;
         if (request.isDivisible && this.#hasResponded && isDrop(error) && ++drops > 1)
@@ -254,7 +276,7 @@ class Silence {
 
 /** A reader that passes the complete body to `finish`. */
 export function wholeBody<T>(finish: (body: Buffer) => T): BodyReader<T> {
-  const body = new BodyBeginning(wholeBodyBytesMax);
+  const body = new BodyBeginning(wholeBodyBytesMax, new InputBudget('the response'));
   return {
     take(chunk) {
       if (!body.take(chunk))
@@ -275,8 +297,9 @@ interface Envelope {
 
 export function parseEnvelope(body: Buffer): Envelope {
   try {
-    return (JSON.parse(decodeBytes(body)) as Envelope | null) ?? {};
-  } catch {
+    return (parseJsonReply(decodeBytes(body)) as Envelope | null) ?? {};
+  } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     if (body[0] === 0x7b)
       throw incompleteResponse(`its JSON is invalid, and ends in: ${body.subarray(-200)}`);
     throw new SourceError('fatal', 'the response is not JSON; check the URL and the credentials');

@@ -1,4 +1,5 @@
 /** Reads from `/api/v1/export` of VictoriaMetrics, which streams a JSON object on each line. */
+import { InputBudget, InputLimitError, parseJsonReply } from '../../../../lib/base/index.ts';
 import {
   decodeBytes,
   Labels,
@@ -90,6 +91,7 @@ function lineReader(onLine: (text: string) => void): BodyReader<void> {
       }
       pending.push(chunk.subarray(end));
       pendingBytes += chunk.length - end;
+      new InputBudget('a line of the response').take(3 * pendingBytes);
       if (pendingBytes > wholeBodyBytesMax)
         throw new SourceError('limit', `a line is longer than ${wholeBodyBytesMax >> 20} MiB`);
     },
@@ -120,14 +122,15 @@ function seriesOfLine(text: string): SeriesColumns {
 
 function parsed(text: string): Line | undefined {
   try {
-    const { metric, values, timestamps } = JSON.parse(text) as Line;
+    const { metric, values, timestamps } = parseJsonReply(text) as Line;
     const isLine =
       Object.values(metric).every((value) => typeof value === 'string') &&
       Array.isArray(values) &&
       values.length === timestamps.length &&
       timestamps.every(Number.isInteger);
     return isLine ? { metric, values, timestamps } : undefined;
-  } catch {
+  } catch (error) {
+    if (error instanceof InputLimitError) throw error;
     return undefined;
   }
 }

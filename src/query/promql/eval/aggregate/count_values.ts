@@ -75,7 +75,7 @@ export class CountValuesState implements GroupState {
   }
 
   #chargeValues(count: number): void {
-    this.#charge?.(count * (valueOverheadBytes + this.#steps * cellBytes));
+    this.#charge?.(count * (valueOverheadBytes + this.#label.length + this.#steps * cellBytes));
   }
 
   merge(other: CountValuesState): undefined {
