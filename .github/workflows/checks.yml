@@ -82,10 +82,14 @@ jobs:
           ref: 4d719f1dea8853540b3823ab1fbe6be74a9953b3
           path: .cache/kube-prometheus
           sparse-checkout: manifests
+      # The newest chart, which installs the newest operator and Prometheus.
+      - if: startsWith(matrix.script, 'full stack')
+        run: helm pull kube-prometheus-stack --repo https://prometheus-community.github.io/helm-charts --untar --untardir .cache
       # As root, which can install the real programs and create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/${{ matrix.script }}
         env:
           TORCHRING_KUBE_UP: ${{ github.workspace }}/.ci/kind
+          TORCHRING_STACK_CHART: .cache/kube-prometheus-stack
           TORCHRING_REQUIRE_CONTAINERS: "yes"
           TORCHRING_PROMQLTEST_DIR: .cache/promqltest
           TORCHRING_CONFIG_CASES_DIR: .cache/prometheus:.cache/alertmanager

@@ -24,6 +24,7 @@ const allCommands: Commands = {
   cluster: () => import('./commands/cluster/command.ts'),
   access: () => import('./commands/access.ts'),
   compare: () => import('./commands/compare.ts'),
+  stack: () => import('./commands/stack/command.ts'),
   import: () => import('./commands/history/import_command.ts'),
   export: () => import('./commands/history/export_command.ts'),
   backup: () => import('./commands/backup/command.ts'),

@@ -7,7 +7,7 @@ export const basePortDefault = 9090;
 export const urlOption: readonly [string, string, string] = [
   '--url <url>',
   'HTTP address of any node, or several separated by commas.',
-  `http://localhost:${basePortDefault}`,
+  process.env['TORCHRING_URL'] || `http://localhost:${basePortDefault}`,
 ] as const;
 
 /** Its name is promtool's. */

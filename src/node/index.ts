@@ -17,7 +17,7 @@ export { tracingConfig } from './config/config_sections.ts';
 export type { PrometheusConfig } from './config/config_types.ts';
 export { loadConfig, notYetEffective } from './config/load_config.ts';
 export { checkAgentConfig } from './config/remote_storage_settings.ts';
-export { engineFeatures } from './flags/features.ts';
+export { engineFeatures, featuresWithoutEffect } from './flags/features.ts';
 export type { FlagSpec } from './flags/flag_spec.ts';
 export { environmentName, flagTable, flagText } from './flags/flag_table.ts';
 export { FlagError, type GivenFlags, normalizeArguments, resolveNodeFlags } from './flags/flag_values.ts';

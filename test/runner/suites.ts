@@ -129,7 +129,8 @@ export const longSuites: Readonly<Record<string, LongSuite>> = {
     program: ['test/e2e/kubernetes/cluster.ts'],
   },
   stack: {
-    description: 'The takeover of kube-prometheus-stack (--replicas 1|2); also needs TORCHRING_STACK_CHART',
+    description:
+      'The takeover of kube-prometheus-stack (--replicas 1|2, --shards 2); needs TORCHRING_STACK_CHART',
     program: ['test/e2e/kubernetes/stack/run.ts'],
   },
 };

@@ -45,7 +45,10 @@ test('every variable that the project reads or passes to a node is accepted', ()
       .flatMap((path) => readFileSync(path, 'utf8').match(name) ?? []);
   const names = [
     ...namesIn(['{src,test,bench}/**/*.ts', 'bin/*'], /(?<=env(ironment)?(\[['"]|\.))TORCHRING_\w+/g),
-    ...namesIn(['.ci/*', '.github/workflows/*', 'deploy/{helm,kube-prometheus-stack}/**'], /TORCHRING_\w+/g),
+    ...namesIn(
+      ['.ci/*', '.github/workflows/*', 'deploy/helm/**', 'src/cli/commands/stack/*'],
+      /TORCHRING_\w+/g,
+    ),
     ...namesIn(['deploy/compose/node.env', 'docker-compose.*.yml'], /(?<=^ *)TORCHRING_\w+(?=[=:])/gm),
   ];
   assert.ok(names.length > 50);

@@ -11,7 +11,7 @@ const settings = named(`CLUSTER_SECRET CLUSTER_PREVIOUS_SECRET
   SERVICE_ACCOUNT_DIR AZURE_ENDPOINT DIGITALOCEAN_ENDPOINT GCE_ENDPOINT
   GCS_ENDPOINT HETZNER_ENDPOINT IONOS_ENDPOINT OCI_ENDPOINT VULTR_ENDPOINT`);
 
-/** What nodes inherit from `torchring local`, and from the project's tests, benchmarks and CI. */
+/** What commands read, and what nodes inherit from `torchring local` and from the project's tests, benchmarks and CI. */
 const ofScripts =
   named(`PARENT DRILL_FAULTS ALL_SUBSETS COMPOSE_PROJECT CONFIG_CASES_DIR DEBIAN_MIRROR DELETION_SEEDS
   DOCKER_UP EXHAUSTIVE_FAULTS FEW_RELEASES GCS IMAGE MODEL_RUNS PROMETHEUS PROMQLTEST_DIR RECORDINGS_DIR RELABEL_SEED

@@ -66,6 +66,11 @@ export class PodPeers {
     while (this.#size() === undefined && clock.monotonicMs() < endMs) await delay(clock, pollMs);
     const size = this.#size();
     this.expect = size ?? 0;
+    if (this.#sets.objects.values().next().value?.spec.podManagementPolicy === 'OrderedReady')
+      log.warn(
+        { statefulSet: flags.kubernetesStatefulSet },
+        'Set podManagementPolicy to Parallel: OrderedReady starts one pod at a time, but a node is ready only with a quorum',
+      );
     if (size !== undefined) return log.info({ nodes: size }, 'Read the pods of the StatefulSet');
     log.warn(
       { statefulSet: flags.kubernetesStatefulSet, err: this.#sets.error ?? this.#pods.error ?? 'not found' },

@@ -8,7 +8,10 @@ import type { StatefulSetSpec } from './scaling.ts';
 
 export interface StatefulSet {
   readonly metadata: { readonly name: string; readonly deletionTimestamp?: string };
-  readonly spec: StatefulSetSpec & { readonly template?: { readonly spec?: PodSpec } };
+  readonly spec: StatefulSetSpec & {
+    readonly podManagementPolicy?: string;
+    readonly template?: { readonly spec?: PodSpec };
+  };
   readonly status?: { readonly currentRevision?: string; readonly updateRevision?: string };
 }
 

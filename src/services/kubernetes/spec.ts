@@ -25,6 +25,10 @@ export class Spec {
     return new Error(`${this.#path}.${field}: ${message}`);
   }
 
+  get json(): Json {
+    return this.#value;
+  }
+
   fields(): string[] {
     return Object.keys(this.#value);
   }
@@ -60,6 +64,12 @@ export class Spec {
     const value = this.value(field);
     if (value === undefined || typeof value === 'boolean') return value;
     throw this.error(field, 'expected true or false');
+  }
+
+  integer(field: string): number | undefined {
+    const value = this.value(field);
+    if (value === undefined || Number.isInteger(value)) return value as number | undefined;
+    throw this.error(field, 'expected a whole number');
   }
 
   strings(field: string): string[] {

@@ -26,7 +26,7 @@ export class Clients {
     const timeMs = Date.now();
     const body = pushedBody(1, [{ __name__: 'shop_pushed', job: 'pusher' }], timeMs);
     const headers = { 'content-type': 'application/x-protobuf', 'content-encoding': 'snappy' };
-    const response = await request(`${serviceUrl}/api/v1/write`, { method: 'POST', headers, body });
+    const response = await request(`${serviceUrl()}/api/v1/write`, { method: 'POST', headers, body });
     if (response.ok) this.#acknowledgedMs.push(timeMs);
     // A sender repeats a request after a 5xx.
     else if (response.status < 500) throw new Error(`push: ${response.status} ${await response.text()}`);

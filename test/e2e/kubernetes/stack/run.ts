@@ -1,5 +1,5 @@
 /**
- * `npm test -- stack [--replicas 1|2]`: takes over kube-prometheus-stack on a Kubernetes node, as its guide says.
+ * `npm test -- stack [--replicas 1|2 | --shards 2]`: takes over kube-prometheus-stack on a Kubernetes node, as its guide says.
  *
  * Beside the variables of ../on_node.ts:
  * - TORCHRING_STACK_CHART: the directory or archive of the stack's chart.

@@ -5,7 +5,10 @@ import { until } from '../../../../src/lib/base/testing/until.ts';
 
 export const prometheusName = 'kps-kube-prometheus-stack-prometheus';
 export const statefulSet: string = `prometheus-${prometheusName}`;
-export const serviceUrl: string = `http://${prometheusName}.monitoring.svc.cluster.local:9090`;
+/** The `routePrefix` of the team whose release is installed. */
+export const served = { prefix: '' };
+export const serviceUrl = (): string =>
+  `http://${prometheusName}.monitoring.svc.cluster.local:9090${served.prefix}`;
 export const alertmanagerUrl =
   'http://kps-kube-prometheus-stack-alertmanager.monitoring.svc.cluster.local:9093';
 const waitMs = 360_000;
@@ -25,7 +28,7 @@ export const kubectlWith = (input: object | string, ...words: string[]): Promise
 export const field = (resource: string, path: string): Promise<string> =>
   kubectl('get', resource, `-o=jsonpath={${path}}`);
 export const podUrl = async (pod: string): Promise<string> =>
-  `http://${await field(`pod/${pod}`, '.status.podIP')}:9090`;
+  `http://${await field(`pod/${pod}`, '.status.podIP')}:9090${served.prefix}`;
 export const helm = (...words: string[]): Promise<string> => run('helm', words);
 
 /** `words` come after the team's values. */
@@ -49,7 +52,7 @@ export const request = (url: string, init: RequestInit = {}): Promise<Response> 
 /** The 503 of a Prometheus that is shutting down. Torchring never sends its header. */
 export class PrometheusStoppingError extends Error {}
 
-export async function api<T>(path: string, base: string = serviceUrl): Promise<T> {
+export async function api<T>(path: string, base: string = serviceUrl()): Promise<T> {
   const response = await request(`${base}/api/v1/${path}`);
   if (response.headers.get('x-prometheus-stopping') === 'true')
     throw new PrometheusStoppingError(`${path}: Prometheus is stopping`);
@@ -82,7 +85,7 @@ export async function expectEqual(what: string, read: () => unknown, expected: u
   await until(what, look, { withinMs: waitMs, intervalMs: 2_000 });
 }
 
-/** Waits until `count` pods are ready and run `program`, and the StatefulSet has no others. */
+/** Waits until `count` pods are ready and run `program`, and the StatefulSets have no others. */
 export function untilRolledOut(count: number, program: 'prometheus' | 'torchring'): Promise<void> {
   const path =
     '{range .items[*]}{.status.conditions[?(@.type=="Ready")].status} {.metadata.deletionTimestamp}{.spec.containers[0].env[0].name},{end}';

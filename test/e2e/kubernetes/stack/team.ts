@@ -30,7 +30,17 @@ const rules = [
   alert('ShopIncident', 'shop_incident > 0'),
 ];
 
+/** How a team's release differs from the chart's defaults. */
+export interface Setup {
+  readonly replicas: number;
+  readonly shards: number;
+  readonly routePrefix?: string;
+  readonly portName?: string;
+  readonly reloadStrategy?: string;
+}
+
 export class Team {
+  readonly setup: Setup;
   /** The application's series, apart from a counter of seconds. */
   readonly metrics: Map<string, number> = new Map();
   /** `RECEIVER STATUS ALERT SEVERITY`, for each alert of each notification. */
@@ -38,6 +48,10 @@ export class Team {
   /** The latest remote write request, whose label names are readable as text. */
   lastWrite = '';
   #address = '';
+
+  constructor(setup: Setup) {
+    this.setup = setup;
+  }
 
   async listen(host: string): Promise<void> {
     const server = createServer(async (request, response) => {
@@ -66,8 +80,15 @@ export class Team {
     return '';
   }
 
-  values(replicas: number): object {
+  /** `spec` is added to `prometheusSpec`. */
+  values(spec: object = {}): object {
     const off = { enabled: false };
+    const token = {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'shop' },
+      stringData: { token: 'made-up' },
+    };
     // A test cluster has no images of the exporters and Grafana, and its control plane runs outside pods.
     const absent = [
       'kubeStateMetrics',
@@ -84,16 +105,9 @@ export class Team {
       grafana: off,
       prometheusOperator: { admissionWebhooks: off, tls: off },
       additionalPrometheusRules: [{ name: 'shop', groups: [{ name: 'shop', rules }] }],
-      extraManifests: {
-        token: {
-          apiVersion: 'v1',
-          kind: 'Secret',
-          metadata: { name: 'shop' },
-          stringData: { token: 'made-up' },
-        },
-      },
+      extraManifests: this.setup.replicas === 1 ? { token } : [token],
       alertmanager: { config: this.#alertmanagerConfig() },
-      prometheus: { prometheusSpec: this.#prometheusSpec(replicas) },
+      prometheus: { prometheusSpec: { ...this.#prometheusSpec(), ...spec } },
     };
   }
 
@@ -117,9 +131,9 @@ export class Team {
     };
   }
 
-  #prometheusSpec(replicas: number): object {
+  #prometheusSpec(): object {
     return {
-      replicas,
+      ...this.setup,
       scrapeInterval: `${intervalSeconds}s`,
       evaluationInterval: `${intervalSeconds}s`,
       externalLabels: { cluster: 'prod' },
@@ -147,11 +161,11 @@ export class Team {
   }
 
   /** The application's ScrapeConfig. */
-  scrapeConfig(): object {
+  scrapeConfig(name = 'shop'): object {
     return {
       apiVersion: 'monitoring.coreos.com/v1alpha1',
       kind: 'ScrapeConfig',
-      metadata: { name: 'shop', labels: { release: 'kps' } },
+      metadata: { name, labels: { release: 'kps' } },
       spec: {
         staticConfigs: [{ targets: [this.#address] }],
         authorization: { credentials: { name: 'shop', key: 'token' } },
