@@ -19,7 +19,7 @@ import {
   scopeTest,
   sentMetadata,
 } from '../../lib/model/index.ts';
-import { parseSelector } from '../../query/promql/index.ts';
+import { parseSelectors } from '../../query/promql/index.ts';
 import type { HostedShards } from '../../storage/shards/index.ts';
 import { pageTakenCall } from '../worker/messages.ts';
 import { storedMetadata } from '../worker/stored_metadata.ts';
@@ -129,7 +129,7 @@ function targetMetadata(
   scope?: SeriesScope,
 ): object[] {
   const matchers: readonly Matcher[] =
-    matchTarget === undefined ? [] : parseSelector(matchTarget, { emptyAllowed: true });
+    matchTarget === undefined ? [] : parseSelectors([matchTarget], { emptyAllowed: true }).flat();
   const entries: object[] = [];
   for (const { target, families } of metadataIn(scope, scrapes)) {
     // As in Prometheus, a target's families are listed completely or not at all.

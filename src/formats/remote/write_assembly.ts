@@ -40,7 +40,7 @@ const requestSamplesMax = 4_000_000;
 /** Histograms, exemplars and metadata of one request together: each is an object, and two bytes may be one. */
 const requestObjectsMax = 500_000;
 /** The memory that each takes on its way into the head. A series counts only if it is not cached. */
-const bytesOf = { sample: 80, object: 500, bucket: 32, series: 500, label: 60, character: 4 } as const;
+const bytesOf = { sample: 80, object: 500, bucket: 32, series: 500, label: 60, character: 2 } as const;
 /** Samples are counted in lots, which keeps their loop short. */
 const samplesPerLot = 4096;
 const cacheBytesMax = 2 ** 31;

@@ -20,7 +20,15 @@ import {
 import type { AlertsViewKind, AlertsViewQuery, SilenceStore } from '../../alerts/state/index.ts';
 import type { ClusterParts } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
-import { isSubscope, Labels, type Matcher, matchesAll, type SeriesScope } from '../../lib/model/index.ts';
+import {
+  AnchoredRegex,
+  alertRepetitionsMax,
+  isSubscope,
+  Labels,
+  type Matcher,
+  matchesAll,
+  type SeriesScope,
+} from '../../lib/model/index.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../../server/api/index.ts';
 import { started } from '../routes/node_api.ts';
 import { alertmanagerVersion, version } from '../version.ts';
@@ -136,7 +144,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
   }
 
   async silences(filter: readonly string[]): Promise<unknown> {
-    const matchers = compileMatchers(filter.map(parseFilter));
+    const matchers = compileMatchers(withinBudget(() => filter.map(parseFilter)));
     return silencesView(this.#parts.silences.all(), matchers, this.#deps.clock.nowMs());
   }
 
@@ -188,10 +196,12 @@ function receiversOf(item: ViewItem): string[] {
   return ('receiver' in item ? [item.receiver] : item.receivers).map(({ name }) => name);
 }
 
+const withinBudget = <T>(parse: () => T): T => AnchoredRegex.withBudget(alertRepetitionsMax, parse);
+
 /** Throws CodedError `bad_matcher`. */
 function parseReceiverMatchers(texts: readonly string[]): Matcher[] {
   try {
-    return compileMatchers(texts.map(parseMatcher));
+    return compileMatchers(withinBudget(() => texts.map(parseMatcher)));
   } catch (cause) {
     const message = `failed to parse receiver_matchers param: ${errorText(cause)}`;
     throw new CodedError('bad_matcher', message, { cause });
@@ -200,7 +210,7 @@ function parseReceiverMatchers(texts: readonly string[]): Matcher[] {
 
 /** Throws CodedError `bad_matcher` on a filter that is no matcher. */
 function viewQuery({ receiver, receiverMatchers: _, filter, ...states }: AlertsQuery): AlertsViewQuery {
-  return { ...states, receiver: receiver ?? '', filter: filter.map(parseFilter) };
+  return { ...states, receiver: receiver ?? '', filter: withinBudget(() => filter.map(parseFilter)) };
 }
 
 /** Throws CodedError `bad_matcher`. */

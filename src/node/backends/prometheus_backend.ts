@@ -11,7 +11,7 @@ import {
 } from '../../actors/index.ts';
 import { atOnce, CodedError, errorText, inSlices, Pace, sortInSteps } from '../../lib/base/index.ts';
 import type { SeriesScope } from '../../lib/model/index.ts';
-import { parseSelector } from '../../lib/promql/index.ts';
+import { parseSelectors } from '../../lib/promql/index.ts';
 import type { LookupSpec, QuerySpec } from '../../query/serving/index.ts';
 import type {
   AdminBackend,
@@ -232,7 +232,7 @@ export class NodeBackend implements PrometheusBackend {
 
   async targetMetadata({ scope, ...filter }: TargetMetadataFilter, signal: AbortSignal): Promise<Reply> {
     // Validated here, so that not every node reports the same error.
-    if (filter.matchTarget !== undefined) parseSelector(filter.matchTarget, { emptyAllowed: true });
+    if (filter.matchTarget !== undefined) parseSelectors([filter.matchTarget], { emptyAllowed: true });
     const { results, warnings } = await this.#parts.calls.all(targetMetadataCall, filter, { signal, scope });
     return replyOf(results, warnings);
   }

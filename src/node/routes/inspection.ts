@@ -32,7 +32,8 @@ function required(request: FastifyRequest, name: string): string {
 
 function namePattern(request: FastifyRequest): AnchoredRegex {
   try {
-    return AnchoredRegex.compile(Params.of(request).text('metric_name_pattern') ?? '.*');
+    const pattern = Params.of(request).text('metric_name_pattern') ?? '.*';
+    return AnchoredRegex.ofRequest(() => AnchoredRegex.compile(pattern));
   } catch (error) {
     throw new ApiError('bad_data', `invalid metric_name_pattern: ${errorText(error)}`);
   }

@@ -47,8 +47,10 @@ export function countMetricUse(app: FastifyInstance, node: NodeApi): void {
 function patternOf(params: Params): AnchoredRegex {
   const pattern = params.text('match_pattern') ?? '';
   try {
-    AnchoredRegex.compile(pattern);
-    return AnchoredRegex.compile(`.*(?:${pattern}).*`);
+    return AnchoredRegex.ofRequest(() => {
+      AnchoredRegex.compile(pattern);
+      return AnchoredRegex.compile(`.*(?:${pattern}).*`);
+    });
   } catch (error) {
     throw badParam('match_pattern', errorText(error));
   }

@@ -26,9 +26,9 @@ function depthOf(value: unknown): number {
     : 0;
 }
 
-test('the depth of JSON is that of its values, whatever its strings contain', () => {
+test('the depth of JSON is that of its values, whatever its strings contain', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\[]{}:,a') });
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.jsonValue(), (key, inner) => {
       const value = { [key]: [key, inner] };
       const check = (depth: number) => (): void => {

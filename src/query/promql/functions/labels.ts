@@ -25,6 +25,8 @@ import { argument, type FunctionFamily, type FunctionSpec, stringArgument } from
 
 /** The estimate of a series' memory covers labels of this length. */
 const coveredLength = 1024;
+/** Longer labels count in full for each function, because each hashes them again. That bounds the time of nested ones. */
+const hugeLength = 8192;
 /** A label is also encoded for the coordinator, and for the response. */
 const labelCopies = 3;
 
@@ -43,6 +45,7 @@ async function relabelled(
     const length = labelsLength(result.flat);
     if (length > seriesLengthMax) throw new ExecutionError(`${recipe[0]}(): ${tooLongLabels}`);
     if (length > coveredLength) context.options.charge(labelCopies * (target.length + value.length));
+    if (length > hugeLength) context.options.charge(length);
     return result;
   });
   const relabel = (one: StepSeries): StepSeries => {

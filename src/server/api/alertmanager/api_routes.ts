@@ -2,7 +2,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError, errorText } from '../../../lib/base/index.ts';
-import { AnchoredRegex, quoteGo } from '../../../lib/model/index.ts';
+import { AnchoredRegex, alertRepetitionsMax, quoteGo } from '../../../lib/model/index.ts';
 import { needs, permitOf } from '../access.ts';
 import { queuedAs } from '../admission.ts';
 import type { AlertmanagerBackend, AlertsQuery, NotificationsQuery } from '../backend.ts';
@@ -77,7 +77,7 @@ function wantedSilences(silences: unknown, params: Params): unknown {
 
 function checkReceiver(pattern: string): void {
   try {
-    AnchoredRegex.compile(pattern);
+    AnchoredRegex.withBudget(alertRepetitionsMax, () => AnchoredRegex.compile(pattern));
   } catch (cause) {
     throw new CodedError('bad_receiver', `failed to parse receiver param: ${errorText(cause)}`, { cause });
   }

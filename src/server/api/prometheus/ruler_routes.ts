@@ -3,7 +3,7 @@ import type { FastifyInstance, FastifyPluginAsync, FastifyReply, FastifyRequest 
 import { type Clock, CodedError, errorText, Pace } from '../../../lib/base/index.ts';
 import { ConfigError } from '../../../lib/config/index.ts';
 import { needs, permitOf } from '../access.ts';
-import { authorOf, bodyText, documentStatus, expectedVersion, noteChange, toYaml } from '../documents.ts';
+import { authorOf, documentStatus, expectedVersion, noteChange, toYaml, yamlBodyText } from '../documents.ts';
 import { ApiError } from '../errors.ts';
 import { plainError, statusOf } from '../refusals.ts';
 import { clientSignal, sendJson, sendText } from '../respond.ts';
@@ -126,7 +126,7 @@ function registerChanges(app: FastifyInstance, options: RulerOptions): void {
     );
   app.post('/rules/:namespace', needs.editor('save_rule_group'), async (request, reply) => {
     const { namespace = '' } = pathOf(request);
-    const text = bodyText(request);
+    const text = yamlBodyText(request);
     const completed = await grafanaOf(request, reply, options)?.complete(namespace, text);
     const { group, deleted, saved, warning } = await backend().save(
       authorOf(request),

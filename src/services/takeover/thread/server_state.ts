@@ -97,9 +97,22 @@ export async function startedMsOf(server: Server, signal: AbortSignal): Promise<
   }
 }
 
+interface ListedTarget {
+  readonly scrapePool: string;
+  readonly health: string;
+  readonly labels: Partial<Texts>;
+}
+
+/** A pod's discovered labels take kilobytes. */
+const neededOf = ({ scrapePool, health, labels: { job, instance } = {} }: Partial<ListedTarget>) => ({
+  scrapePool,
+  health,
+  labels: { job, instance },
+});
+
 export async function surveyOf(server: Server, signal: AbortSignal): Promise<Survey> {
-  const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal)) as {
-    activeTargets: readonly { scrapePool: string; health: string; labels: Texts }[];
+  const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal, neededOf)) as {
+    activeTargets: readonly ListedTarget[];
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
   const build = (await server.data('/api/v1/status/buildinfo', {}, signal)) as Partial<Texts>;

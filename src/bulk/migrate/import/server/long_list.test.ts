@@ -3,10 +3,10 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { ListShrinker } from './long_list.ts';
 
-test('only the items of a list are replaced, wherever the chunks end', () => {
+test('only the items of a list are replaced, wherever the chunks end', async () => {
   const text = fc.string({ unit: fc.constantFrom(...'"\\[]{},é') });
   const item = fc.record({ kept: text, rest: fc.jsonValue() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(item), text, fc.integer({ min: 1, max: 40 }), (items, warning, size) => {
       const response = (list: unknown[]) => ({ data: { list, counts: { a: 1 } }, warnings: [warning] });
       const body = Buffer.from(JSON.stringify(response(items)));
