@@ -260,20 +260,26 @@ describe('the pages of a new node', { skip: withoutBrowser }, () => {
   });
 
   test('graphs open on the time that has data, unless a range is chosen', async () => {
-    const range = async (path: string, params?: Record<string, string>) => {
-      await open(path, params);
-      return field('Range').inputValue();
-    };
+    // A page falls back to its usual range if the node is slow to respond.
+    const opensOn = (range: string, path: string, params?: Record<string, string>) =>
+      until(`${path} opens on ${range}`, async () => {
+        await open(path, params);
+        const picker = field('Range').or(page.getByRole('button', { name: /^Last / }));
+        return (
+          (await picker.evaluate(
+            (one: { value?: string; textContent: string | null }) => one.value || one.textContent,
+          )) === range
+        );
+      });
     const graph = { 'g0.expr': 'vector(1)', 'g0.tab': 'graph' };
     await write([{ __name__: 'early' }], Date.now() - 16 * 60_000);
-    assert.equal(await range('/query', graph), '30m');
+    await opensOn('30m', '/query', graph);
     await enter('Range', '1h');
     await page.reload();
     assert.equal(await field('Range').inputValue(), '1h');
-    assert.equal(await range('/explore'), '30m');
-    await open('/d/torchring-cluster');
-    await see('Last 30 minutes');
+    await opensOn('30m', '/explore');
+    await opensOn('Last 30 minutes', '/d/torchring-cluster');
     await write([{ __name__: 'earlier' }], Date.now() - 40 * 60_000);
-    assert.equal(await range('/query', graph), '1h');
+    await opensOn('1h', '/query', graph);
   });
 });

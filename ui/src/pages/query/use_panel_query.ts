@@ -1,5 +1,5 @@
 import { useQuery, useQueryClient } from '@tanstack/react-query';
-import { type Envelope, post } from '../../api/client.ts';
+import { type Envelope, HttpError, post } from '../../api/client.ts';
 import type { Labels, QueryData, Series } from '../../api/types.ts';
 import type { Exemplar } from './chart_data.ts';
 import { isInstant, type Panel, queriesOf, queryName, type TimeGrid, timeGrid } from './panel_state.ts';
@@ -69,9 +69,9 @@ async function execute(panel: Panel, withBuiltIns: ReturnType<typeof useBuiltIns
       if (name) for (const one of series) one.query = name;
       return { ...response, at, name, expr, series, exemplars };
     } catch (error) {
-      // If the only query fails, a refresh keeps the previous result.
-      if (signal.aborted || !name) throw error;
-      return { at, name, expr, series: [], exemplars: [], error: (error as Error).message };
+      // If the only query fails or the node is unreachable, a refresh keeps the previous result.
+      if (!name || !(error instanceof HttpError)) throw error;
+      return { at, name, expr, series: [], exemplars: [], error: error.message };
     }
   };
   const outcomes = await Promise.all(queries.map(run));
