@@ -266,7 +266,7 @@ export class TargetAssigner {
     problems.clear('targets_invalid', name);
     if (errors.size === 0) return;
     // Every node chooses the same example, so that the status lists the problem once.
-    const example = Iterator.from(errors.values()).reduce((a, b) => (b < a ? b : a));
+    const [example] = [...new Set(errors.values())].sort();
     const what =
       errors.size === 1
         ? 'target, which is not scraped'

@@ -37,7 +37,7 @@ export async function usesOfMetric(
     }
     return false;
   };
-  const word = label && new RegExp(`(?<!\\w)${RegExp.escape(label)}(?!\\w)`);
+  const word = label ? new RegExp(`(?<!\\w)${RegExp.escape(label)}(?!\\w)`) : undefined;
   const uses: Uses = { rules: [], recordedBy: [], dashboards: [] };
   for (const group of withRules(node).ruleCatalog.groups.values()) {
     await pace.pauseIfDue();
@@ -57,7 +57,7 @@ export async function usesOfMetric(
   for (const { entry, metrics, json } of (await listDashboards(node, scope)).dashboards) {
     if (!(await isAmong(await metrics()))) continue;
     const queries = word ? dashboardQueries(JSON.parse(String((await json()) ?? null))) : [];
-    const naming = queries.filter((query) => word && word.test(query));
+    const naming = queries.filter((query) => word?.test(query));
     uses.dashboards.push({ ...entry, ...(word && { namesLabel: await isAmong(metricsOfQueries(naming)) }) });
   }
   return uses;
