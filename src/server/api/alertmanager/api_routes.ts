@@ -157,7 +157,6 @@ export function registerApiRoutes(app: FastifyInstance, all: AlertmanagerBackend
     const body = silenceBody(request);
     noteSilence(request, body['id'], body);
     const posted = await backend(request, expectedVersion(request)).postSilence(body);
-    // The stored silence also has its tenant's matcher.
     noteSilence(request, posted.silenceID, await all.silence(posted.silenceID).catch(() => body));
     return sendValue(reply, posted);
   });
