@@ -39,7 +39,8 @@ export async function assemble(directory, libraries = []) {
   copy(`${node}/bin/node`, 'bin/node');
   const libatomicLicense = addLibatomic(directory);
   copy('deploy/prometheus.yml', 'prometheus.yml');
-  copy('deploy/systemd/torchring.service', 'torchring.service');
+  for (const unit of ['torchring.service', 'torchring-backup.service', 'torchring-backup.timer'])
+    copy(`deploy/systemd/${unit}`, unit);
   for (const path of globSync('dist/server/node_modules/**/prebuilds/{*,*/*musl*}', { cwd: directory }))
     if (basename(path) !== platform) rmSync(join(directory, path), { recursive: true, force: true });
 

@@ -54,6 +54,8 @@ function buildDeb() {
   symlinkSync('../lib/torchring/bin/torchring', at('usr/bin/torchring'));
   for (const [from, to] of [
     ['torchring.service', 'usr/lib/systemd/system/torchring.service'],
+    ['torchring-backup.service', 'usr/lib/systemd/system/torchring-backup.service'],
+    ['torchring-backup.timer', 'usr/lib/systemd/system/torchring-backup.timer'],
     ['prometheus.yml', 'etc/torchring/prometheus.yml'],
     ['LICENSE', 'usr/share/doc/torchring/copyright'],
     ['THIRD_PARTY_LICENSES.md', 'usr/share/doc/torchring/THIRD_PARTY_LICENSES.md'],

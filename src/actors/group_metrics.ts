@@ -70,7 +70,7 @@ export function registerGroupMetrics(
   const gauge = (
     name: string,
     help: string,
-    valueOf: (use: GroupUse) => number,
+    read: (use: GroupUse) => number,
     aggregator: 'sum' | 'max',
   ): void => {
     new Gauge({
@@ -86,7 +86,7 @@ export function registerGroupMetrics(
         for (const use of fullest.slice(0, groupsMax)) {
           const limit = byId.get(use.key.split('\0', 1)[0] as string);
           if (limit === undefined) continue;
-          this.set(labelsOf(use.key, limit), valueOf(use));
+          this.set(labelsOf(use.key, limit), read(use));
           // A counter that starts at 0 does not hide its first increase.
           for (const counter of [stored, refused]) counter.add(use.key, limit, 0);
         }

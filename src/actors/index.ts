@@ -10,7 +10,6 @@ export { PeerLists } from './discovery/peer_lists.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
 export { findTargetCall } from './discovery/target_names.ts';
-export { registerGroupMetrics } from './group_metrics.ts';
 export { jsonMessages } from './json_messages.ts';
 export { type CallerCounts, CallerUsage, type CallerUse } from './query/caller_usage.ts';
 export {

@@ -1,6 +1,7 @@
 /** Options and argument parsers for use by any command. */
 import { type Command, InvalidArgumentError } from 'commander';
 import type { QueriedNode } from './client/api_client.ts';
+import { secretFileOption } from './client/signing_keys.ts';
 
 export const basePortDefault = 9090;
 
@@ -23,12 +24,7 @@ export function addNodeCommand(parent: Command, name: string, description: strin
     .description(description)
     .option(...urlOption)
     .option(...httpConfigOption);
-  return parent.name() === 'cluster'
-    ? command.option(
-        '--cluster.secret-file <path>',
-        "The cluster secret, which signs changes; not needed on the node's machine.",
-      )
-    : command;
+  return parent.name() === 'cluster' ? command.option(...secretFileOption) : command;
 }
 
 export interface QueriedNodeValues {

@@ -8,7 +8,7 @@ export const longFunctions: Readonly<Record<string, number>> = {
   'src/cluster/control/commands.ts writeBody': 73,
   'src/collect/scrape/metrics.ts createScrapeMetrics': 85,
   'src/node/node.ts #start': 73,
-  'src/node/routes/cluster.ts clusterRoutes': 75,
+  'src/node/routes/cluster.ts clusterRoutes': 73,
   'src/node/wiring/alerting.ts wireAlerting': 82,
   'src/node/worker/start_worker.ts startWorker': 115,
   'src/query/distributed/executor.ts execute': 78,

@@ -37,6 +37,23 @@ bucket:
   # For workload identity, see docs/operate/object-stores.md.
   existingSecret: ""
 
+# A CronJob backs up the cluster once `url` or `existingClaim` is set. See docs/operate/backup.md.
+backup:
+  # s3://BUCKET/PREFIX, gs://BUCKET/PREFIX or azblob://CONTAINER/PREFIX. Do not use the one of `bucket`.
+  url: ""
+  # A PersistentVolumeClaim, instead of `url`.
+  existingClaim: ""
+  schedule: "30 2 * * *"
+  keep: 14
+  # A Secret with the bucket's variables, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  existingSecret: ""
+  # For workload identity.
+  serviceAccountName: ""
+  extraArgs: []
+  resources:
+    requests: { cpu: 100m, memory: 256Mi }
+    limits: { memory: 1Gi }
+
 resources:
   requests: { cpu: 250m, memory: 1Gi }
   limits: { memory: 2Gi }

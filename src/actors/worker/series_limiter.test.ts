@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { emptyTable } from '../../cluster/index.ts';
-import { silentLogger } from '../../lib/base/index.ts';
+import { Registry, silentLogger } from '../../lib/base/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { VirtualClock } from '../../lib/runtime/testing/index.ts';
 import { type ActiveSeriesRequest, RefusedSeries, SeriesQuotas } from '../../storage/tsdb/index.ts';
@@ -22,7 +22,7 @@ function setUp() {
   };
   const view = { table: emptyTable(1), owns: () => true, awaitsHandoff: () => false };
   const deps = { quotas, hosted: { eachActiveSeries, ownOf: () => [0] }, view, clock, log: silentLogger };
-  const limiter = new SeriesLimiter(0, { nodeId: 'a' }, deps);
+  const limiter = new SeriesLimiter(0, { nodeId: 'a' }, { ...deps, registry: new Registry() });
   const activeAfter = async (ms: number): Promise<number | undefined> => {
     clock.advance(ms);
     limiter.update([{ match: [], per: [], maxSeries: 1_000_000 }]);

@@ -1,9 +1,10 @@
 /** Keeps a worker's series quotas in step with the policy, with the shards that it owns, and with the series that end. */
 import { isDeepStrictEqual } from 'node:util';
-import { assert, type Clock, errorText, type Logger } from '../../lib/base/index.ts';
+import { assert, type Clock, errorText, type Logger, type Registry } from '../../lib/base/index.ts';
 import type { Labels, SeriesLimit } from '../../lib/model/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import type { Census, Grant, GroupUse, SeriesQuotas } from '../../storage/tsdb/index.ts';
+import { registerGroupMetrics } from '../group_metrics.ts';
 
 /** A series without a sample in this time has ended, as has one whose last sample is a staleness marker. */
 const activeMs = 5 * 60_000;
@@ -36,6 +37,7 @@ interface Deps {
   readonly view: Pick<ClusterView, 'owns' | 'awaitsHandoff' | 'table'>;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly registry: Registry;
 }
 
 export class SeriesLimiter {
@@ -56,6 +58,7 @@ export class SeriesLimiter {
     this.#name = `${nodeId}/${index}/${deps.clock.nowMs()}`;
 
     this.#deps = deps;
+    registerGroupMetrics(deps.quotas, () => this.#limits, deps);
   }
 
   /** Called every few seconds while there are limits, and when the shard table changes. */
@@ -92,10 +95,6 @@ export class SeriesLimiter {
     }
     const countedFor = this.#counted === this.#wanted ? this.#counted.limits : '';
     return { id, countedFor, shards: this.#counted.complete, share: quotas.share, groups: quotas.report() };
-  }
-
-  get limits(): readonly SeriesLimit[] {
-    return this.#limits;
   }
 
   groups(): GroupUse[] {

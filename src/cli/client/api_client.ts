@@ -5,6 +5,8 @@ import { errorText, systemClock } from '../../lib/base/index.ts';
 import { decodeFileText, decodeYaml, type HttpClientConfig, httpClient } from '../../lib/config/index.ts';
 import {
   BodyBeginning,
+  bodyDigest,
+  bodyDigestParameter,
   type HttpConnections,
   keyDirectoryHeader,
   openDispatcher,
@@ -71,6 +73,8 @@ export class ApiClient {
   readonly #config: HttpClientConfig;
   readonly #connections: HttpConnections;
   readonly #secretFile: string | undefined;
+  /** The keys for each URL that has asked for a signature, so that a large body is not sent twice. */
+  readonly #keys = new Map<string, readonly string[]>();
 
   private constructor(
     urls: readonly string[],
@@ -120,10 +124,14 @@ export class ApiClient {
   async exchange(request: NodeRequest): Promise<Response> {
     const url = this.#chosen ?? (await this.#choose(request));
     try {
+      const known = this.#keys.get(url + request.path);
+      if (known !== undefined) return await this.#send(url, signed(request, known));
       const response = await this.#send(url, request);
       const { keyDirectory } = response;
       const keys = keyDirectory === undefined ? [] : signingKeys(this.#secretFile, keyDirectory);
-      return keys.length === 0 ? response : await this.#send(url, signed(request, keys));
+      if (keys.length === 0) return response;
+      if (request.body instanceof Uint8Array) this.#keys.set(url + request.path, keys);
+      return await this.#send(url, signed(request, keys));
     } catch (error) {
       this.#chosen = undefined;
       // A change may have been applied without a response, so only a read is repeated.
@@ -191,15 +199,23 @@ export class ApiClient {
   }
 }
 
-/** A signature covers only the URL, so a form moves there. */
+/** A signature covers only the URL, so a form moves there, and so does the digest of a binary body. */
 function signed({ body, headers, ...request }: NodeRequest, keys: readonly string[]): NodeRequest {
   const { 'content-type': type, ...others } = headers ?? {};
-  const form = type === formType ? `${request.path.includes('?') ? '&' : '?'}${body}` : '';
-  const path = request.path + form;
+  const isBinary = body instanceof Uint8Array && type !== formType;
+  const added = isBinary
+    ? `${bodyDigestParameter}=${bodyDigest(body)}`
+    : type === formType
+      ? body
+      : undefined;
+  const path =
+    request.path + (added === undefined ? '' : `${request.path.includes('?') ? '&' : '?'}${added}`);
+  const signature = { [signatureHeader]: signRequest(keys, path, systemClock.nowMs()) };
   return {
     ...request,
     path,
-    headers: { ...others, [signatureHeader]: signRequest(keys, path, systemClock.nowMs()) },
+    ...(isBinary && { body }),
+    headers: { ...(isBinary ? headers : others), ...signature },
   };
 }
 

@@ -4,6 +4,11 @@ import { join } from 'node:path';
 import { errorText } from '../../lib/base/index.ts';
 import { adminKeyFile } from '../../lib/http/index.ts';
 
+export const secretFileOption = [
+  '--cluster.secret-file <path>',
+  "The cluster secret, which signs the requests; not needed on the node's machine.",
+] as const;
+
 /** `keyDirectory` is the header of the node's refusal. Throws if `secretFile` is given and cannot be read. */
 export function signingKeys(secretFile: string | undefined, keyDirectory: string): string[] {
   const { TORCHRING_CLUSTER_SECRET_FILE: file, TORCHRING_CLUSTER_SECRET: secret = '' } = process.env;

@@ -182,6 +182,11 @@ export const problemKinds = {
     remedy:
       'To keep the samples, restore the retention time or the policy. "torchring check policy FILE --url=…" shows what a policy removes.',
   },
+  backup_overdue: {
+    title: 'Backup overdue',
+    remedy:
+      'Read the log of the backup\'s timer or CronJob. If backups have ended on purpose, run "torchring backup forget-schedule".',
+  },
   setting_without_effect: {
     title: 'Setting without effect',
     remedy: 'Correct the flag or setting that the reason names, or remove it.',

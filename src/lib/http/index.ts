@@ -30,6 +30,8 @@ export { Renewable, type Tokens } from './renewable.ts';
 export { requestErrorText } from './request_error.ts';
 export {
   adminKeyFile,
+  bodyDigest,
+  bodyDigestParameter,
   keyDirectoryHeader,
   requestMac,
   signatureHeader,

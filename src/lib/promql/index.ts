@@ -18,6 +18,7 @@ export {
 } from './errors.ts';
 export { anySyntax, type ParserOptions } from './expression_parser.ts';
 export { quote } from './literals.ts';
+export { metricsqlHint } from './metricsql.ts';
 export { parseExpr } from './parser.ts';
 export { prettyExpr } from './pretty.ts';
 export { printExpr } from './print.ts';

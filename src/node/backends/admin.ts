@@ -83,9 +83,13 @@ export class Admin {
     return `${time}-${id}`;
   }
 
+  async transferForPeer(payload: Uint8Array): Promise<Uint8Array> {
+    assertAdminAllowed(this.#deps.isAdminAllowed);
+    return this.transfer(payload);
+  }
+
   /** Passes a bulk transfer request to the worker that has its shard. */
   async transfer(payload: Uint8Array): Promise<Uint8Array> {
-    assertAdminAllowed(this.#deps.isAdminAllowed);
     const { workers } = this.#deps;
     const worker = workers.get(workerOfShard(shardOfRequest(payload, shardsMax), workers.layout));
     return callThread(worker, transferCall, payload, { deadlineMs: requestDeadlineMs });

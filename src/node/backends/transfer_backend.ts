@@ -20,6 +20,7 @@ const auditedActions: Readonly<Record<string, string>> = {
   write: 'restore_or_import',
   restoreState: 'restore_or_import',
   read: 'backup_or_export',
+  backupsEnded: 'forget_backup_schedule',
 };
 
 export function transferBackend(

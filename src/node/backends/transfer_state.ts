@@ -4,6 +4,7 @@ import type { SilenceStore } from '../../alerts/state/index.ts';
 import { type ClusterParts, ProposalError } from '../../cluster/index.ts';
 import { type Clock, CodedError, errorText } from '../../lib/base/index.ts';
 import { isDoubt, type KnownGap, withGap } from '../../lib/model/index.ts';
+import { noteBackups } from '../../services/backups/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
 import type { Gateway } from '../../services/pushgateway/index.ts';
 import {
@@ -63,6 +64,10 @@ export function stateKeeper(services: StateServices, clock: Clock): StateKeeper 
         doubts: gaps.list.filter(isDoubt),
         ...Object.fromEntries(documents),
       };
+    },
+    async noteBackups(event) {
+      await catchUp();
+      await noteBackups(cluster.raft, event, Math.floor(clock.nowMs()));
     },
     async restore(item) {
       await catchUp();

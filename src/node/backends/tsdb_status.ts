@@ -39,7 +39,7 @@ export function summed(lists: readonly (readonly Count[])[]): Map<string, number
   return sums;
 }
 
-function largest(counts: Iterable<readonly [string, number]>, limit: number): NamedValue[] {
+export function largest(counts: Iterable<readonly [string, number]>, limit: number): NamedValue[] {
   return [...counts]
     .map(([name, value]) => ({ name, value }))
     .sort((a, b) => b.value - a.value || (a.name < b.name ? -1 : 1))

@@ -11,7 +11,7 @@ import type { Admin } from '../backends/admin.ts';
 interface Parts {
   readonly cluster: ClusterParts<'members' | 'nodeId' | 'unlisted'>;
   readonly workers: Pick<LocalWorkers, 'pipeTo'>;
-  readonly admin: Pick<Admin, 'transfer'>;
+  readonly admin: Pick<Admin, 'transferForPeer'>;
   readonly calls: Calls;
   readonly link: NodeLink;
   readonly clock: Clock;
@@ -33,7 +33,7 @@ async function serve(
   const { kind, payload } = request;
   if (kind === requestKinds.call) return calls.serve(fromJson(payload), signal);
   if (kind === requestKinds.actor) return [await link.serve(decodeEnvelope(payload))];
-  if (kind === transferKind) return [await admin.transfer(payload)];
+  if (kind === transferKind) return [await admin.transferForPeer(payload)];
   if (kind === requestKinds.noteUnlisted) await noteUnlisted(cluster);
   else if (kind !== requestKinds.ping)
     throw new CodedError('bad_request', `unknown request kind ${JSON.stringify(kind)}`);

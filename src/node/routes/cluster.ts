@@ -103,20 +103,18 @@ export function clusterRoutes(app: FastifyInstance, node: NodeApi): void {
     await changeMaintenance(started(node).cluster, id, untilMs);
     return reply.code(204).send();
   });
-  app.post('/cluster/reload', needs.admin('reload_cluster'), async (request, reply) => {
-    if (!node.flags.webEnableLifecycle) {
-      throw new ApiError(
-        'unavailable',
-        'the lifecycle API is not enabled; start this node with --web.enable-lifecycle',
-        { status: 403 },
-      );
-    }
-    const nodes = await node.reloadCluster();
-    const missed = nodes.filter(({ status }) => status !== 'reloaded');
-    const subject = missed.map(({ node, status }) => `${node}: ${status}`).join(', ');
-    auditNotes.set(request, { subject, hasFailed: missed.length > 0 });
-    return sendData(reply, { nodes });
-  });
+  const lifecycle = { name: '--web.enable-lifecycle', isSet: () => node.flags.webEnableLifecycle };
+  app.post(
+    '/cluster/reload',
+    needs.command(lifecycle, { action: 'reload_cluster' }),
+    async (request, reply) => {
+      const nodes = await node.reloadCluster();
+      const missed = nodes.filter(({ status }) => status !== 'reloaded');
+      const subject = missed.map(({ node, status }) => `${node}: ${status}`).join(', ');
+      auditNotes.set(request, { subject, hasFailed: missed.length > 0 });
+      return sendData(reply, { nodes });
+    },
+  );
   registerGapRoutes(app, node);
   registerTakeoverRoute(app, node);
   for (const action of clusterActions) {

@@ -1,4 +1,4 @@
-/** The use of limits by groups, users and tenants, and the cancellation of a query. */
+/** The use of limits and disks by groups, users and tenants, and the cancellation of a query. */
 import type { FastifyInstance } from 'fastify';
 import {
   type Callers,
@@ -7,7 +7,7 @@ import {
   cancelQueryCall,
   seriesGroupsCall,
 } from '../../actors/index.ts';
-import { isSubscope } from '../../lib/model/index.ts';
+import { isSubscope, metricNameLabel } from '../../lib/model/index.ts';
 import {
   ApiError,
   auditNotes,
@@ -18,7 +18,11 @@ import {
   sendResponse,
 } from '../../server/api/index.ts';
 import { policyInForce, policyUsage } from '../../services/limits/index.ts';
+import { diskUseCall } from '../../storage/shards/index.ts';
+import { largest, summed } from '../backends/tsdb_status.ts';
 import { type NodeApi, onBehalfOf, replyOf, started } from './node_api.ts';
+
+const diskEntriesMax = 500;
 
 export function usageRoutes(app: FastifyInstance, node: NodeApi): void {
   app.get('/status/usage', needs.viewer, async (request, reply) => {
@@ -33,6 +37,15 @@ export function usageRoutes(app: FastifyInstance, node: NodeApi): void {
       ...callersFor(permitOf(request), callers.results),
     };
     await sendResponse(reply, replyOf(data, [...groups.warnings, ...callers.warnings]));
+  });
+  app.get('/status/tsdb/disk', needs.fullViewer, async (request, reply) => {
+    const label = Params.of(request).text('label') ?? metricNameLabel;
+    const { results, warnings } = await started(node).calls.all(
+      diskUseCall,
+      { label },
+      onBehalfOf(request, reply),
+    );
+    await sendResponse(reply, replyOf(largest(summed([results]), diskEntriesMax), warnings));
   });
   app.post('/admin/queries/cancel', needs.admin('cancel_query'), async (request, reply) => {
     if (!node.flags.webEnableAdminApi && node.flags.webAccessFile === '') {

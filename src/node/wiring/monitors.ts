@@ -3,6 +3,7 @@
 import { ClockMonitor, type ClockReading } from '../../cluster/index.ts';
 import { Problems } from '../../lib/base/index.ts';
 import { type ControlCall, controlCall } from '../../lib/calls/index.ts';
+import { watchBackups } from '../../services/backups/index.ts';
 import { RetentionMonitor } from '../../services/limits/index.ts';
 import { retentionCall } from '../../storage/shards/index.ts';
 import type { ClusterContext } from './context.ts';
@@ -38,6 +39,7 @@ export function wireMonitors(context: ClusterContext): void {
     onStop(() => monitor.stop());
   }
   onStop(Problems.of(context.registry).watch(() => retention.problems()));
+  onStop(watchBackups(cluster.raft, context));
   const onMembers = (): void => {
     clocks.check();
     retention.followMembers();

@@ -12,7 +12,6 @@ import {
   RuleGroups,
   RuleSources,
   type RuleSupportMessage,
-  registerGroupMetrics,
   ruleSupportName,
   SeriesLimiter,
   startScraping,
@@ -293,7 +292,6 @@ export async function startWorker(
   const remoteStorage: RemoteStorage = startRemoteStorage(parts, settings);
   const rules = startRules({ ...parts, engine, tableCheck: totals.tableCheck }, settings, system, thread);
   const limiter = new SeriesLimiter(index, settings, { ...parts, quotas });
-  registerGroupMetrics(quotas, () => limiter.limits, parts);
   const all = { ...parts, remoteStorage, rules, limiter, replicasFor, engine, memoryMax };
   serveWorkerHealth(deps.use ?? systemUse, { ...parts, outside: outsideWork(all) });
   for (const register of callHandlers) register(all);

@@ -2,7 +2,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { CodedError } from '../../lib/base/index.ts';
-import { keyDirectoryHeader } from '../../lib/http/index.ts';
+import { keyDirectoryHeader, signatureHeader } from '../../lib/http/index.ts';
 import { auditNotes, grantPermit, Params, plainError, type RouteAccess } from '../api/index.ts';
 import { type Access, anonymousName } from './access_file.ts';
 import type { AuditLog } from './audit_log.ts';
@@ -38,15 +38,20 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
     const access = control.access();
     const team = route.isForRules ? namedTeam(request) : undefined;
     const isGuarded = route.changesCluster === true && (access !== undefined || !control.isClusterOpen());
-    const isOpen = !isGuarded && (access ?? team) === undefined && !hasTenantHeader(request.headers);
+    const isSigned = route.takesSignature !== undefined && request.headers[signatureHeader] !== undefined;
+    const isOpen =
+      !isGuarded && !isSigned && (access ?? team) === undefined && !hasTenantHeader(request.headers);
     if (request.is404 || role === 'anyone' || isOpen) return undefined;
     try {
-      const known = access && (await control.authenticator.caller(access, request));
+      const known = isSigned
+        ? signer(request, route.takesSignature === 'body', control)
+        : access && (await control.authenticator.caller(access, request));
       const caller = isGuarded ? clusterAdmin(reply, known, control) : known;
       if (access !== undefined && caller !== undefined) callers.set(request, caller);
       const user = caller ?? everybody;
       const acting = team === undefined ? user : actingFor(user, access, team);
-      grantPermit(request, permitFor(acting, { role, ...route }, tenancyOf(request, acting, control)));
+      const permit = permitFor(acting, { role, ...route }, tenancyOf(request, acting, control));
+      grantPermit(request, isSigned ? { ...permit, isSigned } : permit);
       return undefined;
     } catch (error) {
       return sendDenial(reply, error instanceof CodedError ? new Denial(503, error.message) : error, control);
@@ -56,8 +61,17 @@ export function controlAccess(app: FastifyInstance, control: AccessControl): voi
   app.addHook('onSend', (request, reply, _payload, done) => {
     const caller = callers.get(request);
     if (caller !== undefined) auditRequest(control.audit, request, caller, reply.statusCode);
+    const isRefused = reply.statusCode === 401 || reply.statusCode === 403;
+    if (isRefused && request.routeOptions.config.access?.takesSignature !== undefined)
+      reply.header(keyDirectoryHeader, encodeURIComponent(control.keyDirectory));
     done();
   });
+}
+
+/** Undefined without a signature. Throws Denial for a bad one. */
+function signer(request: FastifyRequest, takesBody: boolean, control: AccessControl): Caller | undefined {
+  const name = control.signatures.signerOf(request, takesBody);
+  return name === undefined ? undefined : { name, grants: everybody.grants, credential: 'bearer' };
 }
 
 /** A caller with a credential keeps its role. Any other may sign the request. Throws Denial. */
@@ -66,8 +80,8 @@ function clusterAdmin(reply: FastifyReply, known: Caller | undefined, control: A
   // `anonymous: admin` keeps clients working while they get tokens, and must not open more than before.
   const isAdmin = known === undefined || known.grants.some(({ role }) => role === 'admin');
   if (known !== undefined && (!isAnonymous || (isAdmin && control.isClusterOpen()))) return known;
-  const name = control.signatures.signerOf(reply.request);
-  if (name !== undefined) return { name, grants: everybody.grants, credential: 'bearer' };
+  const signed = signer(reply.request, false, control);
+  if (signed !== undefined) return signed;
   reply.header(keyDirectoryHeader, encodeURIComponent(control.keyDirectory));
   if (known !== undefined && !isAdmin) return known;
   throw new Denial(

@@ -26,11 +26,15 @@ export class Signatures {
   }
 
   /** The name of the key that signed the request, or undefined if it has no signature. Throws Denial for a bad one. */
-  signerOf({ url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>): string | undefined {
+  signerOf(
+    { url = '', headers }: Pick<IncomingMessage, 'url' | 'headers'>,
+    takesBody = false,
+  ): string | undefined {
     const signature = headers[signatureHeader];
     if (signature === undefined) return undefined;
     // A form could override the signed parameters.
-    if (headers['content-type'] !== undefined)
+    const type = headers['content-type'];
+    if (type !== undefined && !(takesBody && type === 'application/octet-stream'))
       throw new Denial(400, 'a signed request must have its parameters in the URL, and no Content-Type');
     const [time = '', nonce = '', ...macs] = String(signature).split(' ', 2 + macsMax);
     const given = macs.map((mac) => Buffer.from(mac));
@@ -55,7 +59,11 @@ export class Signatures {
         403,
         `the signature's time is ${Math.round(offMs / 1000)} s from this node's clock; correct the clocks, or run the command on the node`,
       );
-    for (const [used, untilMs] of this.#used) if (untilMs < nowMs) this.#used.delete(used);
+    // A restore signs hundreds of requests a second, and the oldest nonces come first.
+    for (const [used, untilMs] of this.#used) {
+      if (untilMs >= nowMs) break;
+      this.#used.delete(used);
+    }
     if (this.#used.has(nonce)) throw new Denial(403, 'the signature has already been used');
     this.#used.set(nonce, signedMs + validMs);
   }

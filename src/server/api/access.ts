@@ -1,6 +1,7 @@
 /** What each route requires of its caller, and what the caller may then do. `src/server/access` enforces it. */
 import type { FastifyRequest } from 'fastify';
 import type { MatcherSpec, RuleAuthor, SeriesScope } from '../../lib/model/index.ts';
+import { ApiError } from './errors.ts';
 
 export const roles = ['viewer', 'responder', 'editor', 'writer', 'admin'] as const;
 export type Role = (typeof roles)[number];
@@ -13,6 +14,8 @@ export interface RouteAccess {
   readonly isForRules?: boolean;
   /** The route needs a credential even without an access file, and a signature counts as one. */
   readonly changesCluster?: boolean;
+  /** A signature counts as an admin's credential, and replaces the route's flag. With `body`, the route checks that against the signed digest. */
+  readonly takesSignature?: 'url' | 'body';
   /** The name of the change in the audit log. */
   readonly action?: string;
 }
@@ -40,6 +43,11 @@ export const needs: {
   readonly editor: (action?: string) => RouteOptions;
   readonly admin: (action?: string) => RouteOptions;
   readonly clusterAdmin: (action: string) => RouteOptions;
+  /** A route that commands use. It is closed to unsigned requests unless the node has the flag. */
+  readonly command: (
+    flag: { readonly name: string; readonly isSet: () => boolean },
+    access: Pick<RouteAccess, 'action' | 'takesSignature'>,
+  ) => RouteOptions & { readonly onRequest: (request: FastifyRequest) => Promise<void> };
 } = {
   nothing: route({ role: 'anyone', isScoped: false }),
   viewer: route({ role: 'viewer', isScoped: true }),
@@ -50,6 +58,14 @@ export const needs: {
   editor: (action) => route({ role: 'editor', isScoped: true, isForRules: true, ...(action && { action }) }),
   admin: (action) => route({ role: 'admin', isScoped: false, ...(action === undefined ? {} : { action }) }),
   clusterAdmin: (action) => route({ role: 'admin', isScoped: false, changesCluster: true, action }),
+  command: (flag, access) => ({
+    ...route({ role: 'admin', isScoped: false, takesSignature: 'url', ...access }),
+    async onRequest(request) {
+      if (flag.isSet() || permitOf(request).isSigned) return;
+      const message = `this needs a credential: run the command on the node as its user or root, or with --cluster.secret-file. ${flag.name} on the node admits other clients`;
+      throw new ApiError('unavailable', message, { status: 403 });
+    },
+  }),
 };
 
 /** Plain data, which is passed on to workers. */
@@ -62,6 +78,8 @@ export interface Permit {
   readonly consumer?: string | undefined;
   /** The series that the caller may read or write. Absent: all. */
   readonly scope?: SeriesScope | undefined;
+  /** The request is signed with the cluster secret or the node's admin key. */
+  readonly isSigned?: true;
   /** An incomplete result is an error, whatever the request asks for. */
   readonly refusesPartial?: true;
   /** For silences: matches the request's tenants. */

@@ -215,6 +215,25 @@ test('a worker keeps its room through a change of the limits, and adds its share
   }
 });
 
+test('a group whose series have mostly ended is not blamed on `up`', async () => {
+  const { quotas } = new Worker();
+  const up = Labels.fromRecord({ __name__: 'up', team: 'a' });
+  await quotas.configure(seriesLimits, async (_, visit) => visit(up));
+  await quotas.countHead(async (_, visit) => {
+    for (const labels of [up, ...numbered]) visit(labels);
+  });
+  assert.partialDeepStrictEqual(quotas.uses(), [
+    {
+      active: 1,
+      headSeries: 1501,
+      largest: [
+        ['m', 1500],
+        ['up', 1],
+      ],
+    },
+  ]);
+});
+
 test('a burst that was refused and never returns leaves room for the other workers', () => {
   const burst = { share: 0.5, active: 100, allowance: 500, wanted: 1e6 };
   assert.deepEqual(divide([burst, { share: 0.5, active: 0, allowance: 0, wanted: 0 }], 1000), [960, 40]);

@@ -43,6 +43,10 @@ export const shardSizesCall: WorkerCall<void, ShardSize> = workerCall('shardSize
 export const cardinalityCall: WorkerCall<{ limit: number }, WorkerCardinality> = workerCall('cardinality');
 /** Sums the blocks of the shards that the worker owns. */
 export const blockTotalsCall: WorkerCall<void, BlockTotal> = workerCall('blockTotals');
+/** Returns the bytes of the values of one label, in the local blocks of the shards that the worker owns. */
+export const diskUseCall: WorkerCall<{ label: string }, Count> = workerCall('diskUse', {
+  deadlineMs: 60_000,
+});
 export const retentionCall: WorkerCall<void, RetentionReport> = workerCall('retention');
 export const splitCall: WorkerCall<void, SplitStatus> = workerCall('split');
 /** Once it has succeeded, a power failure loses no write of the worker. */
@@ -65,6 +69,7 @@ export function handleShardCalls({ calls, hosted, view, splitter }: Parts): void
         .flatMap((shard) => hosted.store(shard)?.blockTotals() ?? []),
     ),
   );
+  calls.handle(diskUseCall, ({ label }, { signal }) => diskUse(hosted, view, label, signal));
   calls.handle(retentionCall, () => Promise.all(hosted.directories.map(retentionReport)));
   calls.handle(syncStoresCall, async () => {
     await Promise.all(hosted.directories.map(({ writes }) => writes.syncFromNowOn()));
@@ -91,6 +96,27 @@ async function cardinality(
     headMinTimeMs: finite(Math.min(...stats.map(({ headMinTimeMs }) => headMinTimeMs))),
     maxTimeMs: finite(Math.max(...stats.map(({ maxTimeMs }) => maxTimeMs))),
   };
+}
+
+/** A label with more values loses its smallest ones, which bounds the memory and the response. */
+const diskValuesMax = 10_000;
+
+async function diskUse(
+  hosted: HostedShards,
+  view: ClusterView,
+  label: string,
+  signal: AbortSignal,
+): Promise<Count[]> {
+  let sums = new Map<string, number>();
+  const largest = () => [...sums].sort(([, a], [, b]) => b - a).slice(0, diskValuesMax);
+  for (const shard of hosted.hosted.filter((one) => view.owns(one))) {
+    await hosted.store(shard)?.eachDiskUse(label, (ofBlock) => {
+      signal.throwIfAborted();
+      for (const [value, bytes] of ofBlock) sums.set(value, (sums.get(value) ?? 0) + bytes);
+      if (sums.size > 4 * diskValuesMax) sums = new Map(largest());
+    });
+  }
+  return largest().map(([name, bytes]) => ({ name, count: Math.round(bytes) }));
 }
 
 const finite = (timeMs: number): number | null => (Number.isFinite(timeMs) ? timeMs : null);

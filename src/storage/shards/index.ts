@@ -2,6 +2,7 @@ export {
   blockTotalsCall,
   type Count,
   cardinalityCall,
+  diskUseCall,
   handleShardCalls,
   retentionCall,
   type ShardSize,

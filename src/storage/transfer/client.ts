@@ -289,6 +289,11 @@ export class TransferClient {
     return (await call(this.#api, { type: 'restoreState', item })).header;
   }
 
+  /** The cluster learns the schedule of its backups from the first, and forgets it with the second. */
+  async report(type: 'backupSucceeded' | 'backupsEnded'): Promise<void> {
+    await call(this.#api, { type });
+  }
+
   close(): Promise<void> {
     return this.#api.close();
   }

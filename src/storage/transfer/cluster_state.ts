@@ -60,6 +60,7 @@ export type StateOutcome = 'added' | 'present' | 'expired';
 export interface StateKeeper {
   /** Includes every acknowledged change, or rejects. */
   read(): Promise<BackedUpState>;
+  noteBackups(event: 'succeeded' | 'ended'): Promise<void>;
   /** Resolves with the reason if the item is invalid or exceeds a limit. */
   restore(item: StateItem): Promise<{ readonly outcome: StateOutcome } | { readonly refusal: string }>;
 }

@@ -74,6 +74,8 @@ function respondForCluster(request: ClusterRequest, table: ShardTable, deps: Coo
   const { cluster, clock, state } = deps;
   if (request.type === 'restoreState') return state.restore(request.item);
   if (request.type === 'state') return state.read();
+  if (request.type !== 'info')
+    return state.noteBackups(request.type === 'backupsEnded' ? 'ended' : 'succeeded').then(() => ({}));
   const { shards, placement } = table;
   const ofNodes = Map.groupBy(
     shards.flatMap(({ replicas }) => replicas),

@@ -94,12 +94,13 @@ type ShardOperation =
 export type ClusterRequest =
   | { readonly type: 'info' }
   | { readonly type: 'state' }
+  | { readonly type: 'backupSucceeded' | 'backupsEnded' }
   | { readonly type: 'restoreState'; readonly item: StateItem };
 
 export type Request = ShardRequest | ClusterRequest;
 
 export const isForCluster = (request: Request): request is ClusterRequest =>
-  ['info', 'state', 'restoreState'].includes(request.type);
+  ['info', 'state', 'restoreState', 'backupSucceeded', 'backupsEnded'].includes(request.type);
 
 export interface BlockCounts {
   /** Samples that the replica did not have. */
@@ -128,6 +129,8 @@ export interface Doubts {
 export interface Responses {
   readonly info: ClusterInfo;
   readonly state: BackedUpState;
+  readonly backupSucceeded: object;
+  readonly backupsEnded: object;
   readonly restoreState: Awaited<ReturnType<StateKeeper['restore']>>;
   /** `heldSinceMs`: samples of redundant senders from then on are not stored yet. */
   readonly ranges: Doubts & { readonly ranges: readonly StoredRange[]; readonly heldSinceMs?: number };

@@ -114,7 +114,11 @@ scrape_configs:
       const variants = await variantsOf(path, query, times);
       for (const [index, reply] of responses.entries()) {
         assert.ok(expected);
-        const text = difference(reply, expected, { tolerance: 1e-9, ordered, variants });
+        // The words of Prometheus must come first, and then may be followed by the hint for users of MetricsQL.
+        const own = reply.error
+          ? { ...reply, error: reply.error.replace(/\. Only MetricsQL allows .*/, '') }
+          : reply;
+        const text = difference(own, expected, { tolerance: 1e-9, ordered, variants });
         if (text === undefined || newerThanPeer.some((known) => known.test(text))) continue;
         found.push(`node-${index + 1} ${path} ${JSON.stringify(parameters)}: ${text}`);
       }

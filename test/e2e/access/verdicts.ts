@@ -122,7 +122,7 @@ const verdicts: Readonly<Record<string, Verdict>> = {
   ...each(
     refused,
     '/api/v1/status/',
-    'config flags nodes queries senders shadow metric_names_stats self_metrics tsdb/blocks',
+    'config flags nodes queries senders shadow metric_names_stats self_metrics tsdb/blocks tsdb/disk',
   ),
   ...each(
     refused,

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { parse, parseAllDocuments } from 'yaml';
 import { until } from '../../../src/lib/base/testing/until.ts';
 import { servicesUp, skipWithoutServices as skip, startService } from '../../compatibility/peers/services.ts';
+import { currentProgram } from '../../harness/node.ts';
 import { TestNodes, testDirectory } from '../../harness/nodes.ts';
 import { serveProvider } from '../discovery/provider.ts';
 
@@ -208,4 +209,32 @@ test('the check before an upgrade refuses a broken template file', { skip }, asy
   };
   assert.match(await check('{{ define "a" }}{{ end }}'), /templates\.yml.*SUCCESS/s);
   await assert.rejects(check('{{ define "a" }}'), /a\.tmpl/);
+});
+
+test("the CronJob's command backs up a node that has only the cluster secret", { skip }, async (context) => {
+  assert.doesNotMatch(Object.keys(await render({ backup: null })).join(), /CronJob/);
+  await assert.rejects(render({ backup: { url: 's3://a/b', existingClaim: 'c' } }), /only one of/);
+  const objects = await render({
+    backup: { existingClaim: 'c' },
+    networkPolicy: { ...on, sameNamespace: false },
+  });
+  const { metadata, spec } = objects['CronJob/torchring-bak'].spec.jobTemplate.spec.template;
+  assert.deepEqual(objects['NetworkPolicy/torchring'].spec.ingress[1].from, [
+    { podSelector: { matchLabels: metadata.labels } },
+  ]);
+  assert.deepEqual(spec.volumes[0].secret, { secretName: 'cluster' });
+  const [secrets, location] = [mount(context, { secret: 'sesame' }), testDirectory(context)];
+  const node = await new TestNodes(context).start({
+    name: 'a',
+    flags: [`--cluster.secret-file=${secrets}/secret`],
+  });
+  await node.ready();
+  const [{ command, args }] = spec.containers;
+  const words = [...command.slice(1), ...args].map((word: string) =>
+    word
+      .replace(/^\/backup$/, location)
+      .replace('/etc/torchring/cluster', secrets)
+      .replace('http://torchring.default.svc:9090', node.url),
+  );
+  assert.match((await execute(process.execPath, [currentProgram, ...words])).stdout, /^Created backup/);
 });

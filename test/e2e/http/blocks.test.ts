@@ -36,4 +36,17 @@ test('status/tsdb/blocks sums the shards, counts no replica twice, and is the sa
   const range = { minTime: startMs + 1000, maxTime: startMs + hourMs + 1 };
   assert.deepEqual(blocks, [{ ulid, ...range, stats, compaction: { level: 1 }, version: 1 }]);
   assert.deepEqual(await blocksOf(second), blocks);
+
+  const data = async (path: string) => JSON.parse(await (await second.get(`/api/v1/${path}`)).text());
+  const [{ name, value: bytes }, ...others] = (await data('status/tsdb/disk')).data;
+  assert.deepEqual([name, others], ['a', []]);
+  const metrics = await Promise.all(nodes.map(async (node) => (await node.get('/metrics')).text()));
+  const stored = metrics.map((text) => Number(/^prometheus_tsdb_storage_blocks_bytes (.*)/m.exec(text)?.[1]));
+  for (const ofNode of stored) assert.ok(Math.abs(ofNode - bytes) <= 16, `${bytes} of ${ofNode} bytes`);
+  assert.equal((await data('status/tsdb/disk?label=instance')).data.length, 50);
+  assert.deepEqual((await data('status/tsdb/disk?label=team')).data, [{ name: '', value: bytes }]);
+
+  const matched = await data('status/tsdb?match[]=a{instance=~"1."}&match[]={instance="7"}');
+  assert.deepEqual(matched.data.seriesCountByMetricName, [{ name: 'a', value: 11 }]);
+  assert.match((await data('status/tsdb?match[]={')).error, /^invalid parameter "match\[\]"/);
 });

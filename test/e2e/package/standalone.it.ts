@@ -225,6 +225,9 @@ test('the .deb keeps configuration and data through an upgrade and a removal', a
   );
   const unit = await machine.sh('cat /usr/lib/systemd/system/torchring.service');
   assert.equal(unit, readFileSync(join(root, 'deploy/systemd/torchring.service'), 'utf8'));
+  await machine.sh(
+    'ls /usr/lib/systemd/system/torchring-backup.service /usr/lib/systemd/system/torchring-backup.timer',
+  );
   const setting = (key: string): string => new RegExp(`^${key}=(.*)`, 'm').exec(unit)?.[1] ?? '';
   const defaults = unit.match(/(?<=^Environment=)TORCHRING_.*/gm)?.join(' ');
   const service = `set -a; ${defaults}; . ${environment}; exec ${setting('ExecStart')}`;
@@ -245,7 +248,7 @@ test('the .deb keeps configuration and data through an upgrade and a removal', a
   await assertKept();
 
   await machine.sh('dpkg -r torchring; test ! -e /usr/lib/torchring; test ! -L /usr/bin/torchring');
-  assert.match(await asked(), /^.*stop torchring.service\n$/);
+  assert.match(await asked(), /^.*stop torchring-backup.timer torchring-backup.service torchring.service\n$/);
   await machine.sh('dpkg -i /next.deb');
   await assertKept();
   await machine.sh('dpkg -P torchring; test ! -e /etc/torchring; test -s /var/lib/torchring/node.json');

@@ -50,5 +50,11 @@ test('the Usage page shows a tenant its own use, and lets an admin cancel a quer
   await page.getByRole('dialog').getByRole('button', { name: 'Cancel query' }).click();
   assert.match((await query).text, /canceled by an admin/);
   await page.getByText('No query is running.').waitFor();
+  await page.getByRole('row', { name: /eu_orders.*85 \(85%\)/ }).waitFor();
+
+  await page.goto(`${node.url}/tsdb-status`);
+  await page.getByRole('button', { name: 'Estimate disk use' }).click();
+  for (const label of ['metric', 'job', 'tenant'])
+    await page.getByText(`Disk use by ${label}`, { exact: true }).waitFor();
   assert.deepEqual([...tenant.errors, ...errors], []);
 });

@@ -3,6 +3,9 @@
 {{- $servers := dict "matchLabels" (include "torchring.selector" (list . "server") | fromYaml) }}
 {{- $clients := .Values.networkPolicy.clients | default list }}
 {{- if dig "sameNamespace" true .Values.networkPolicy }}{{ $clients = prepend $clients (dict "podSelector" dict) }}{{ end }}
+{{- if or (.Values.backup).url (.Values.backup).existingClaim }}
+  {{- $clients = append $clients (dict "podSelector" (dict "matchLabels" (include "torchring.selector" (list . "backup") | fromYaml))) }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -15,8 +15,10 @@ import { counted, Progress, shownBytes } from '../../../bulk/migrate/index.ts';
 import { errorText, systemClock } from '../../../lib/base/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
 import { documentKinds, documentsOf } from '../../../storage/transfer/index.ts';
+import { secretFileOption } from '../../client/signing_keys.ts';
 import type { Cli } from '../../command.ts';
 import {
+  addNodeCommand,
   httpConfigOption,
   type QueriedNodeValues,
   queriedNode,
@@ -60,12 +62,9 @@ export function register(program: Command, cli: Cli): void {
   const [urlFlags, , url] = urlOption;
   addLocation(parent.command('create', { isDefault: true }))
     .description('Make a backup; what earlier ones contain is not copied again (the default command)')
-    .option(
-      urlFlags,
-      'HTTP address of any node, or several separated by commas. Requires --web.enable-admin-api.',
-      url,
-    )
+    .option(urlFlags, 'HTTP address of any node, or several separated by commas.', url)
     .option(...httpConfigOption)
+    .option(...secretFileOption)
     .option(
       '--keep <count>',
       "Afterwards, delete all but this many of the cluster's backups.",
@@ -79,6 +78,19 @@ export function register(program: Command, cli: Cli): void {
         return withRepository(location, values, (repository) =>
           create(client, { repository, values, progress, cli }),
         );
+      }),
+    );
+  addNodeCommand(
+    parent,
+    'forget-schedule',
+    'Stop expecting regular backups, which ends the warning backup_overdue',
+  )
+    .option(...secretFileOption)
+    .action((values: Values) =>
+      withCluster(values, cli, async (client) => {
+        await client.report('backupsEnded');
+        cli.out('The cluster expects no further backups, until they come regularly again\n');
+        return true;
       }),
     );
   const offline = (name: string, work: (session: Session) => Promise<boolean>): Command =>
@@ -115,6 +127,12 @@ async function create(
   cli.out(
     `${read} and uploaded ${counted(uploaded.length, 'block')} (${shownBytes(totalOf(uploaded).bytes)})\n`,
   );
+  // The backup is complete either way, and a node of 0.10 refuses the report.
+  await client
+    .report('backupSucceeded')
+    .catch((error: unknown) =>
+      progress.say(`Warning: the cluster has not recorded the backup: ${errorText(error)}`),
+    );
   if (values.keep === undefined) return true;
   const surplus = surplusBackups(await repository.names(), manifest.name, values.keep);
   const deletion = await deleteBackups(repository, surplus, systemClock);

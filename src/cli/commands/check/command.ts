@@ -2,6 +2,7 @@
 import { buffer } from 'node:stream/consumers';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { parseGoDuration } from '../../../lib/config/index.ts';
+import { secretFileOption } from '../../client/signing_keys.ts';
 import type { Cli } from '../../command.ts';
 import {
   addNames,
@@ -31,7 +32,7 @@ const checkDescriptions: Readonly<Record<CheckKind, string>> = {
 };
 
 const previewDescription =
-  'Also show what retention and downsampling would remove from the cluster of this node. Requires --web.enable-admin-api.';
+  'Also show what retention and downsampling would remove from the cluster of this node.';
 
 const lookbackOption = [
   '--query.lookback-delta <duration>',
@@ -88,7 +89,11 @@ export function register(program: Command, cli: Cli, run: typeof runCheck = runC
           return true;
         });
       });
-    if (kind === 'policy') command.option(urlOption[0], previewDescription).option(...httpConfigOption);
+    if (kind === 'policy')
+      command
+        .option(urlOption[0], previewDescription)
+        .option(...httpConfigOption)
+        .option(...secretFileOption);
     if (kind === 'config')
       command.option('--agent', 'Check the configuration for agent mode.').option(...lookbackOption);
     if (kind === 'config' || kind === 'rules') addLintOptions(command);

@@ -7,7 +7,7 @@ import {
   type ScalarNode,
   type YamlNode,
 } from '../../../lib/config/index.ts';
-import { metricsqlHint } from './metricsql.ts';
+import { metricsqlHint } from '../../../lib/promql/index.ts';
 
 const remove = (why: string): string => `Remove it: ${why}.`;
 const noEquivalent = 'Torchring has no equivalent.';

@@ -1,6 +1,7 @@
 /** The subcommands and options of `torchring cluster bucket`. */
 import type { Command } from 'commander';
 import { systemClock } from '../../../lib/base/index.ts';
+import { secretFileOption } from '../../client/signing_keys.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { addNodeCommand, type QueriedNodeValues } from '../../options.ts';
@@ -15,7 +16,9 @@ interface BucketValues extends QueriedNodeValues {
 export function registerBucket(cluster: Command, cli: Cli): void {
   const parent = cluster.command('bucket').description('Inspect and manage the bucket that holds old blocks');
   const add = (name: string, description: string): Command =>
-    addNodeCommand(parent, name, description).option('--json', 'Print the API response as JSON.');
+    addNodeCommand(parent, name, description)
+      .option(...secretFileOption)
+      .option('--json', 'Print the API response as JSON.');
   const run = async (values: BucketValues, work: (bucket: BucketCommand) => Promise<void>): Promise<void> => {
     const { BucketCommand } = await import('./bucket.ts');
     await withNode(values, cli, (client) =>

@@ -5,6 +5,7 @@ import { errorText, systemClock } from '../../../lib/base/index.ts';
 import { parseDuration, parseTimestamp } from '../../../lib/model/index.ts';
 import { parseSelector } from '../../../lib/promql/index.ts';
 import type { TransferClient } from '../../../storage/transfer/index.ts';
+import { secretFileOption } from '../../client/signing_keys.ts';
 import { openTransfer } from '../../client/transfer_client.ts';
 import type { Cli } from '../../command.ts';
 import { httpConfigOption, type QueriedNodeValues, queriedNode, urlOption } from '../../options.ts';
@@ -21,12 +22,9 @@ export interface SelectionValues extends QueriedNodeValues {
 export function addSelectionOptions(command: Command): Command {
   const [flags, , url] = urlOption;
   return command
-    .option(
-      flags,
-      'HTTP address of any node, or several separated by commas. Requires --web.enable-admin-api.',
-      url,
-    )
+    .option(flags, 'HTTP address of any node, or several separated by commas.', url)
     .option(...httpConfigOption)
+    .option(...secretFileOption)
     .option('--match <selector>', 'Only series that match this selector; repeatable.', addSelector)
     .option(
       '--start <time>',

@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander';
 import { diskFiles } from '../../../node/index.ts';
 import type { ApiClient } from '../../client/api_client.ts';
+import { secretFileOption } from '../../client/signing_keys.ts';
 import { withNode } from '../../client/with_node.ts';
 import type { Cli } from '../../command.ts';
 import { addNodeCommand, type QueriedNodeValues, wholeNumber } from '../../options.ts';
@@ -54,7 +55,8 @@ export function register(program: Command, cli: Cli): void {
       withFile(path, values, cli, (client, file) => loadRules(client, file, cli)),
   );
   registerStored(parent, cli);
-  subcommand('backfill', "Fill in the history of a file's recording rules. Requires --web.enable-admin-api")
+  subcommand('backfill', "Fill in the history of a file's recording rules")
+    .option(...secretFileOption)
     .requiredOption('--since <time>', `The start: ${timeFormats}.`, parseTime)
     .addOption(
       new Option('--until <time>', 'The end. The inputs must have arrived by then.')

@@ -18,14 +18,15 @@ export function registerBucketRoutes(
     await sendResponse(reply, await backend.bucketStatus(clientSignal(request, reply)));
     return reply;
   });
+  const flag = { name: '--web.enable-admin-api', isSet: () => isAdminEnabled };
   for (const type of ['adopt', 'recall', 'resume', 'discard'] as const) {
-    app.post(`/admin/bucket/${type}`, needs.admin(`bucket_${type}`), async (request, reply) => {
-      if (!isAdminEnabled) {
-        const message = 'admin APIs disabled; start this node with --web.enable-admin-api';
-        throw new ApiError('unavailable', message, { status: 500 });
-      }
-      return sendData(reply, await backend.admin.bucket(actionOf(type, request)));
-    });
+    app.post(
+      `/admin/bucket/${type}`,
+      needs.command(flag, { action: `bucket_${type}` }),
+      async (request, reply) => {
+        return sendData(reply, await backend.admin.bucket(actionOf(type, request)));
+      },
+    );
   }
 }
 

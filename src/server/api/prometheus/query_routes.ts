@@ -3,6 +3,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { type Clock, errorText } from '../../../lib/base/index.ts';
 import { isValidLabelName, parseSecondsOrDuration, quoteGo, unescapeName } from '../../../lib/model/index.ts';
+import { metricsqlHint } from '../../../lib/promql/index.ts';
 import { needs, permitOf } from '../access.ts';
 import type { PrometheusBackend, QueryOptions, Reply, SelectorsRequest } from '../backend.ts';
 import { ApiError } from '../errors.ts';
@@ -40,6 +41,20 @@ function queryOptions(params: Params, limit: number | undefined, request: Fastif
       ...dashboardFields(request.headers),
     },
   };
+}
+
+/** The search for MetricsQL runs on the control thread, and is not linear. */
+const hintedLengthMax = 4_096;
+
+/** Like `blaming`. The error of a query that fails to parse because it is MetricsQL ends with what to write instead. */
+function withHint(params: Params, running: Promise<Reply>): Promise<Reply> {
+  return blaming('query', running).catch((error: unknown) => {
+    const [expr = '', message] = [params.text('query'), errorText(error)];
+    const isHinted =
+      expr.length <= hintedLengthMax && error instanceof ApiError && message.includes('parse error');
+    const hint = isHinted ? metricsqlHint(expr, message) : undefined;
+    throw hint === undefined ? error : new ApiError('bad_data', `${message}. ${hint}`);
+  });
 }
 
 /** Any value of `stats` gives statistics, but Prometheus 3.14 has deprecated all except two. */
@@ -128,7 +143,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     const options = queryOptions(params, limit, request);
     return withStatsWarning(
       params,
-      blaming('query', backend.query(params.text('query') ?? '', timeMs, options, signal)),
+      withHint(params, backend.query(params.text('query') ?? '', timeMs, options, signal)),
     );
   });
   route('/query_range', (params, signal, request) => {
@@ -137,7 +152,7 @@ export function registerQueryRoutes(app: FastifyInstance, backend: PrometheusBac
     const options = queryOptions(params, limit, request);
     return withStatsWarning(
       params,
-      blaming('query', backend.queryRange(params.text('query') ?? '', range, options, signal)),
+      withHint(params, backend.queryRange(params.text('query') ?? '', range, options, signal)),
     );
   });
   route('/query_exemplars', (params, signal, request) => {

@@ -3,7 +3,8 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { errorText } from '../../../lib/base/index.ts';
 import { compareBytes, quoteGo } from '../../../lib/model/index.ts';
-import { needs, permitOf } from '../access.ts';
+import { parseSelector } from '../../../lib/promql/index.ts';
+import { needs, type Permit, permitOf } from '../access.ts';
 import type {
   MetadataFilter,
   PrometheusBackend,
@@ -75,6 +76,28 @@ function tsdbLimit(params: Params): number {
     throw new ApiError('bad_data', 'limit must be a positive number', { cause });
   }
   throw new ApiError('bad_data', 'limit must be a positive number');
+}
+
+/** Each selector is joined with each one of a restricted user. */
+const tsdbSelectorsMax = 100;
+
+/** Narrows what the caller may see to the series of `match[]`. */
+function withinMatch(params: Params, permit: Permit): Permit {
+  const texts = params.all('match[]');
+  if (texts.length === 0) return permit;
+  if (texts.length > tsdbSelectorsMax)
+    throw badParam('match[]', `there are more than ${tsdbSelectorsMax} selectors`);
+  try {
+    const selectors = texts.map((text) =>
+      parseSelector(text).map(({ type, name, value }) => ({ type, name, value })),
+    );
+    return {
+      ...permit,
+      scope: (permit.scope ?? [[]]).flatMap((own) => selectors.map((one) => [...own, ...one])),
+    };
+  } catch (error) {
+    throw badParam('match[]', errorText(error));
+  }
 }
 
 const groupLimitMax = 2 ** 31 - 1;
@@ -172,11 +195,9 @@ export function registerStatusRoutes(
     sendData(reply, await backend.runtimeInfo()),
   );
   app.get('/status/tsdb', needs.viewer, async (request, reply) => {
-    const limit = tsdbLimit(Params.of(request));
-    await sendResponse(
-      reply,
-      await backend.tsdbStatus(limit, clientSignal(request, reply), permitOf(request)),
-    );
+    const params = Params.of(request);
+    const [limit, permit] = [tsdbLimit(params), withinMatch(params, permitOf(request))];
+    await sendResponse(reply, await backend.tsdbStatus(limit, clientSignal(request, reply), permit));
   });
   app.get('/status/walreplay', needs.viewer, (_request, reply) => sendData(reply, backend.walReplay()));
   app.get('/openapi.yaml', needs.viewer, (request, reply) => sendOpenApi(request, reply, backend));

@@ -1,9 +1,11 @@
 /** /api/v1/admin/transfer: the binary protocol that the import, export, backup and restore commands use. */
 
 import type { FastifyInstance } from 'fastify';
-import { auditNotes, needs } from '../access.ts';
+import { bodyDigest, bodyDigestParameter } from '../../../lib/http/index.ts';
+import { auditNotes, needs, permitOf } from '../access.ts';
 import { queuedAs } from '../admission.ts';
 import { ApiError } from '../errors.ts';
+import { Params } from '../params.ts';
 import type { AdminOptions } from './admin_routes.ts';
 
 const bodyBytesMax = 50 << 20;
@@ -19,15 +21,15 @@ export async function registerTransferRoute(
 ): Promise<void> {
   if (transfer === undefined) return;
   await app.register(async (route) => {
-    route.addHook('onRequest', async () => {
-      const message = 'admin APIs disabled; start the node with --web.enable-admin-api';
-      if (!isAdminEnabled) throw new ApiError('unavailable', message, { status: 500 });
-    });
+    const flag = { name: '--web.enable-admin-api', isSet: () => isAdminEnabled };
+    const access = needs.command(flag, { takesSignature: 'body' });
     route.post(
       '/admin/transfer',
-      { ...queuedAs('transfers', needs.admin()), bodyLimit: bodyBytesMax },
+      { ...access, ...queuedAs('transfers', access), bodyLimit: bodyBytesMax },
       async (request, reply) => {
         const body = request.body instanceof Uint8Array ? request.body : new Uint8Array();
+        if (permitOf(request).isSigned && Params.of(request).text(bodyDigestParameter) !== bodyDigest(body))
+          throw new ApiError('bad_data', 'the signature is not for this body', { status: 403 });
         const response = await transfer(body, (action) =>
           auditNotes.set(request, { action, isRepeated: true }),
         );

@@ -229,6 +229,29 @@ test('what is known of some blocks is not taken for that of as many others', asy
   assert.deepEqual(shown(await set.select(ofB, W, 2 * W)), [`up{job="b"} ${2 * W}=1`]);
 });
 
+test('disk use follows the bytes of the series, not their number, and adds up to the blocks', async () => {
+  const set = await openSet();
+  const noisy = (i: number) =>
+    Array.from({ length: 400 }, (_, at): [number, number] => [at * 15_000, Math.sin(at * (i + 1))]);
+  const series = [
+    ...Array.from({ length: 100 }, (_, i) =>
+      oneSeries({ __name__: 'heavy', id: `${i}`, team: 'a' }, ...noisy(i)),
+    ),
+    ...Array.from({ length: 1_000 }, (_, i) => oneSeries({ __name__: 'light', id: `${i}` }, [1, 0])),
+  ];
+  await set.flush({ startMs: 0, epoch: 1, series: inOrder(series) });
+  for (const [label, large, small] of [
+    ['__name__', 'heavy', 'light'],
+    ['team', 'a', ''],
+  ] as const) {
+    const found: ReadonlyMap<string, number>[] = [];
+    await set.eachDiskUse(label, (bytes) => found.push(bytes));
+    const [ofLarge = 0, ofSmall = 0] = [found[0]?.get(large), found[0]?.get(small)];
+    assert.ok(ofLarge > 5 * ofSmall && ofSmall > 0, `${ofLarge} and ${ofSmall} bytes`);
+    assert.equal(Math.round(ofLarge + ofSmall), set.bytes);
+  }
+});
+
 test('cardinality names the largest metrics, labels and pairs', async () => {
   const set = await openSet();
   const series = Array.from({ length: 50 }, (_, i) =>

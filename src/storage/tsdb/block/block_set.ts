@@ -29,6 +29,7 @@ import { BlockWriter, type FlushPlan, type SeriesSource } from './format/block_w
 import { isSameBlock, tombstoneKey } from './format/keys.ts';
 import { covers, createTombstone, type Tombstone, tombstonePut } from './format/tombstone.ts';
 import { countCardinality } from './index/cardinality.ts';
+import { type BytesByValue, blockBytesBy } from './index/disk_use.ts';
 import { blockRangeMs, longestBlockMs } from './limits.ts';
 import { type BlockMetrics, SetGauges, timed } from './metrics.ts';
 import { BlockReads } from './read/block_reads.ts';
@@ -164,6 +165,17 @@ export class BlockSet extends BlockReads {
     const newest = [...this.#shown].sort((a, b) => b.header.maxTimeMs - a.header.maxTimeMs)[0];
     if (newest === undefined) return undefined;
     return this.holding([newest], (pace) => countCardinality(newest, topMax, pace));
+  }
+
+  /** Passes on an estimate for each local block. If `take` throws, no further block is read. */
+  eachDiskUse(label: string, take: (bytes: BytesByValue) => void): Promise<void> {
+    const blocks = [...this.#shown];
+    return this.holding(blocks, async (pace) => {
+      for (const block of blocks) {
+        take(await blockBytesBy(block, label, pace));
+        await pace.pauseIfDue();
+      }
+    });
   }
 
   /**

@@ -209,6 +209,8 @@ export interface ShardStore {
   /** The time ranges of the blocks and of the head; they may overlap. */
   extents(): Extent[];
   blockTotals(): BlockTotal[];
+  /** Passes on, for each local block, an estimate of its bytes by the values of the label. */
+  eachDiskUse(label: string, take: (bytes: ReadonlyMap<string, number>) => void): Promise<void>;
   /**
    * Deletes the samples of matching series in the range, both ends included. Durable once resolved. If the disk
    * refuses the write, the deletion stays in effect and is written later; a crash before that keeps all of it or

@@ -353,6 +353,10 @@ export class TsdbShard implements ShardStore {
     return blockTotalsOf(this.#deps.blocks);
   }
 
+  eachDiskUse(label: string, take: (bytes: ReadonlyMap<string, number>) => void): Promise<void> {
+    return this.#deps.blocks.eachDiskUse(label, take);
+  }
+
   extents(): Extent[] {
     return extentsOf(this.shard, this.#deps.head, this.#deps.blocks);
   }

@@ -11,6 +11,7 @@ import { RelativeTime } from '../../components/values.tsx';
 import { formatBytes, formatCount } from '../../lib/format.ts';
 import { selectorOf } from '../../lib/matchers.ts';
 import { pageLink, useParam } from '../../lib/url_state.ts';
+import { DiskUse } from './disk_use.tsx';
 import { Drilldown, labelLink, valueLink } from './drilldown.tsx';
 import { Growth } from './growth.tsx';
 import { type Count, Ranking } from './ranking.tsx';
@@ -137,6 +138,7 @@ function Overview() {
               link={pairLink}
             />
           </div>
+          {maySeeUse && <DiskUse />}
           {maySeeUse && <UnusedMetrics />}
           <Ranking
             title="Labels by size of their values"

@@ -153,7 +153,7 @@ export const routes: readonly Route[] = [
   byGet('/status/flags', "Get this node's flags", named('Flags')),
   byGet('/status/buildinfo', 'Get the version of the API and of Torchring', named('BuildInfo')),
   byGet('/status/runtimeinfo', "Get this node's start time, retention and last reload", named('RuntimeInfo')),
-  byGet('/status/tsdb', 'Count the series in the heads of all shards', named('HeadStatistics'), limit),
+  byGet('/status/tsdb', 'Count the series in the heads of all shards', named('HeadStatistics'), limit, match),
   byGet('/status/tsdb/blocks', 'List the blocks, summed over all shards', named('Blocks')),
   byGet('/status/walreplay', "Count this node's workers that have replayed their WAL", named('WalReplay')),
   byGet(

@@ -266,6 +266,22 @@ export class IndexReader {
     return parts.length === 1 && only !== undefined ? only : parts.flat();
   }
 
+  /** For each ordinal, the time from the series' first sample to its last, without the days that it lacks. */
+  async spansMs(pace: Pace): Promise<Float32Array> {
+    const spans = new Float32Array(this.#header.series);
+    await this.#eachSeries(allOrdinals(spans.length), pace, (ordinal, times) => {
+      spans[ordinal] = times.reduce((sum, { minTimeMs, maxTimeMs }) => sum + maxTimeMs - minTimeMs, 0);
+    });
+    return spans;
+  }
+
+  /** Each value of a label with its series. */
+  async *postingsOf(name: string): AsyncGenerator<{ value: string; ordinals: Ordinals }> {
+    const { first = 0, end = 0 } = (await this.#span(name)) ?? {};
+    for (let pair = first; pair < end; pair++)
+      yield { value: await this.#value(pair), ordinals: await this.#postings(pair) };
+  }
+
   /** Every label pair with the number of its series, names and values sorted. */
   async *pairCounts(): AsyncGenerator<{ name: string; value: string; series: number }> {
     for (const { name } of await this.#names()) {

@@ -60,6 +60,7 @@ export class Group {
   /** The last grant says that the cluster has no room for all the series that this worker refuses. */
   isExhausted = false;
   largest: readonly MetricCount[] = [];
+  largestInHead: readonly MetricCount[] = [];
   /** From the last grant. */
   largestInCluster: MetricCount | undefined;
   wanted = 0;

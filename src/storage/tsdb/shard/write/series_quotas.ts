@@ -157,19 +157,13 @@ export class SeriesQuotas {
 
   /** `census` visits the ended series too. */
   async countHead(census: Census): Promise<void> {
-    const counts = new Map<Group, number>();
-    for (const limit of this.#ofPolicy) {
-      await census(limit.matchers, (labels) => {
-        const group = this.#groupOf(limit, labels);
-        counts.set(group, (counts.get(group) ?? 0) + 1);
-      });
-    }
-    for (const group of this.#groups.values()) group.inHead = counts.get(group) ?? 0;
+    const counts = await this.#count(census);
+    for (const group of this.#groups.values())
+      [group.inHead, group.largestInHead] = totalAndLargest(counts.get(group));
   }
 
-  /** Series that moved to another worker take their part of a granted allowance with them; those that ended leave it here. */
-  async recount(census: Census, haveShardsMoved: () => boolean): Promise<void> {
-    for (const group of this.#groups.values()) group.added = 0;
+  /** The series of each group, by metric. */
+  async #count(census: Census): Promise<Map<Group, Map<string, number>>> {
     const counts = new Map<Group, Map<string, number>>();
     for (const limit of this.#ofPolicy) {
       await census(limit.matchers, (labels) => {
@@ -178,6 +172,13 @@ export class SeriesQuotas {
         counts.set(group, byMetric.set(metric, (byMetric.get(metric) ?? 0) + 1));
       });
     }
+    return counts;
+  }
+
+  /** Series that moved to another worker take their part of a granted allowance with them; those that ended leave it here. */
+  async recount(census: Census, haveShardsMoved: () => boolean): Promise<void> {
+    for (const group of this.#groups.values()) group.added = 0;
+    const counts = await this.#count(census);
     const nowMs = this.#clock.monotonicMs();
     // Asked last, because shards can move during the census.
     const isMove = haveShardsMoved();
@@ -224,7 +225,10 @@ export class SeriesQuotas {
   }
 
   #useOf(group: Group): GroupUse {
-    const { key, limit, active, wanted, largest } = group;
+    const { key, limit, active, wanted, inHead, largestInHead } = group;
+    // Where most series have ended, the active ones may be little more than `up`.
+    const largest =
+      inHead > endedTimesMax * active && largestInHead.length > 0 ? largestInHead : group.largest;
     const use = {
       key,
       maxSeries: limit.maxSeries,
@@ -255,10 +259,14 @@ export class SeriesQuotas {
   }
 }
 
-function applyCount(group: Group, byMetric: ReadonlyMap<string, number> | undefined, isMove: boolean): void {
+function totalAndLargest(byMetric: ReadonlyMap<string, number> | undefined): [number, MetricCount[]] {
   const metrics = [...(byMetric ?? [])].sort(([, a], [, b]) => b - a);
-  const counted = metrics.reduce((sum, [, series]) => sum + series, 0);
-  group.largest = metrics.slice(0, largestMax);
+  return [metrics.reduce((sum, [, series]) => sum + series, 0), metrics.slice(0, largestMax)];
+}
+
+function applyCount(group: Group, byMetric: ReadonlyMap<string, number> | undefined, isMove: boolean): void {
+  const [counted, largest] = totalAndLargest(byMetric);
+  group.largest = largest;
   if (isMove && group.granted !== undefined)
     group.granted = Math.max(0, group.granted + counted - group.active);
   // A series added during the census may be in both `counted` and `added`. Counting it twice would claim

@@ -1,0 +1,1 @@
+export { noteBackups, watchBackups } from './backup_watch.ts';
