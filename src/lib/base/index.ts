@@ -38,6 +38,7 @@ export {
   InputLimitError,
   inputBytesMax,
   limitInputs,
+  makeRoomForInput,
   tooLargeInput,
 } from './input/input_budget.ts';
 export { checkJson, parseJsonReply } from './input/json_input.ts';
