@@ -165,8 +165,11 @@ describe('the pages of a new node', { skip: withoutBrowser }, () => {
     ]);
   });
 
-  test('a date that does not exist is an error in a query, a link and a silence', async () => {
-    await open('/query', { 'g0.expr': '1' });
+  test('a date that does not exist is an error in a query, a link and a silence, also in a browser without Temporal', async () => {
+    await page.addInitScript('delete globalThis.Temporal');
+    await open('/query', { 'g0.expr': 'time()' });
+    await enter('Time', '2027-02-28');
+    await see('1803772800');
     await enter('Time', '2027-02-31');
     await see('Enter a valid date');
     await open('/query', { 'g0.expr': '1', 'g0.end_input': '2027-02-31T00:00:00Z' });

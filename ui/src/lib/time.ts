@@ -1,3 +1,5 @@
+// Not every browser has Temporal.
+import { Temporal } from 'temporal-polyfill';
 import { parseRfc3339 } from '../../../src/lib/model/browser.ts';
 
 const units = Object.entries({ y: 31_536e6, w: 6_048e5, d: 864e5, h: 36e5, m: 6e4, s: 1e3, ms: 1 });
@@ -46,7 +48,6 @@ export function parseTime(text: string, timeZone: string): number | undefined {
     /^([12]\d{3}-\d\d-\d\d)(?:[ T](\d\d:\d\d)(:\d\d(?:\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/.exec(text) ?? [];
   const wall = `${date}T${minute}${second}`;
   if (date === undefined) return undefined;
-  // The UI's own links have an offset, so zooming also works in a browser without Temporal.
   if (offset !== undefined) return parseRfc3339(wall + offset);
   try {
     return Temporal.PlainDateTime.from(wall).toZonedDateTime(timeZone).epochMilliseconds;
