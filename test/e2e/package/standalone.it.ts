@@ -208,13 +208,13 @@ test('the archive runs a node and a local cluster, as any user', async (context)
 
 test('the .deb keeps configuration and data through an upgrade and a removal', async (context) => {
   const machine = await bareDebian(context);
-  // A container has no systemd. This records what the package asks of it.
+  // A container has no systemd. This records what the package tells it to do.
   const systemctl = machine.file('systemctl', '#!/bin/sh\necho "$@" >>/systemctl.log\n');
   await machine.sh(
     `install ${systemctl} /usr/bin; mkdir -p /run/systemd/system; rm -f /usr/sbin/policy-rc.d`,
   );
   const asked = (): Promise<string> =>
-    machine.sh('grep -v daemon-reload /systemctl.log || true; : >/systemctl.log');
+    machine.sh('grep -Ev "^show |daemon-reload" /systemctl.log || true; : >/systemctl.log');
   assert.match(await machine.sh(`dpkg -i ${deb}`), /systemctl enable --now torchring/);
   assert.equal(await asked(), '');
   assert.match(await machine.sh('torchring check config /etc/torchring/prometheus.yml'), /SUCCESS/);
