@@ -2,7 +2,7 @@
 import { globSync } from 'node:fs';
 import { dirname, matchesGlob } from 'node:path';
 
-export const allTests = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
+export const allTests: readonly string[] = ['src/**/*.test.ts', 'ui/src/**/*.test.ts', 'test/**/*.test.ts'];
 
 /** The riskiest code: all of its tests run before a change lands, whatever their names. */
 const shard = 'src/storage/tsdb/shard/**';
