@@ -222,7 +222,10 @@ async function checkUsage([first, second]: Members): Promise<void> {
     'the group is full',
     async () => (await writeMetric(first, as('eu-sender'), 'wide', 276)).status === 204,
   );
-  const refused = await writeMetric(first, as('eu-sender'), 'last', 1);
+  const refused = await until('the limit is divided', async () => {
+    const response = await writeMetric(first, as('eu-sender'), 'last', 1);
+    return response.status !== 503 && response;
+  });
   assert.match(refused.text, /no room is left for metric "last"/);
   await statusShows(second, `The group's largest metric is "wide"`);
   await read(first, '/api/v1/query?query=wide', as('eu-reader'));
