@@ -16,6 +16,8 @@ export interface ActiveTarget {
   readonly labels: Readonly<Record<string, string>>;
   /** In a brief listing: the jobs of a target whose series have other `job` or `instance` labels than itself. */
   readonly jobs?: readonly string[] | undefined;
+  /** In a brief listing, with `honor_labels`: whether its last scrape has shown those jobs. */
+  readonly isRead?: boolean;
 }
 
 interface Listed {
@@ -59,7 +61,10 @@ export function listTargets(
   return [...running.values(), ...refusedTargets(assigned)].map(
     ({ target, status, refusal, route, writers }) => ({
       ...(isBrief
-        ? { jobs: sharedJobs(writers?.()) }
+        ? {
+            jobs: sharedJobs(writers?.()),
+            ...(assigned.pool.config.honorLabels && { isRead: status.health === 'up' }),
+          }
         : { discoveredLabels: target.discoveredLabels.toRecord() }),
       labels: target.publicLabels.toRecord(),
       scrapePool: name,

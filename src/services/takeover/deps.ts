@@ -24,6 +24,10 @@ export interface OwnTarget {
   readonly scrapePool: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly health: string;
+  /** Set if its series have other `job` or `instance` labels than the target. */
+  readonly jobs?: readonly string[] | undefined;
+  /** With `honor_labels`: whether `jobs` is known. */
+  readonly isRead?: boolean | undefined;
 }
 
 export interface ImportDeps {

@@ -11,7 +11,7 @@ import {
 import { forgottenRetention, lackOfRoom, lostHistory, neededBytes, roomBytes } from './obstacles.ts';
 import { seamSettings } from './seam_settings.ts';
 import type { CopyProgress } from './thread/messages.ts';
-import type { Survey } from './thread/server_state.ts';
+import { knownWriters } from './writers.ts';
 
 const roomCheckMs = 10_000;
 const fullText = "The import has stopped, because a node's disk is 90% full";
@@ -19,13 +19,13 @@ const fullText = "The import has stopped, because a node's disk is 90% full";
 export class HistoryImport {
   report: Report = { obstacles: [] };
   readonly #deps: ImportDeps;
-  readonly #survey: (url: string) => Promise<Survey>;
+  readonly #survey: (url: string, config: OwnConfig) => Promise<unknown>;
   readonly #thread: ReturnType<ImportDeps['newThread']>;
   /** The oldest sample that the default retention would drop, once an attempt has found one. */
   #forgottenMs: number | undefined;
   #hasLoss = false;
 
-  constructor(deps: ImportDeps, survey: (url: string) => Promise<Survey>) {
+  constructor(deps: ImportDeps, survey: (url: string, config: OwnConfig) => Promise<unknown>) {
     this.#deps = deps;
     this.#survey = survey;
     this.#thread = deps.newThread({ isBulk: true });
@@ -97,7 +97,7 @@ export class HistoryImport {
     config: OwnConfig,
     servers: number,
   ): Promise<void> {
-    const { store, clock, log, isShadow } = this.#deps;
+    const { store, clock, log, cluster } = this.#deps;
     const [{ beganMs, sources }, startMs] = [state, clock.monotonicMs()];
     let skipped: Skipped | undefined;
     const commit = (minMs: number, oldestMs: number, start?: CopyProgress['start']): Promise<void> =>
@@ -137,8 +137,8 @@ export class HistoryImport {
       if ((await this.#room().catch(() => 1)) === 0 && !signal.aborted) this.#thread.stop(fullText);
     });
     try {
-      const { groups } = await this.#survey(url);
-      const seam = seamSettings(store.state ?? state, config, groups, isShadow);
+      await this.#survey(url, config);
+      const seam = seamSettings(store.state ?? state, knownWriters(cluster.raft), clock.nowMs());
       const verification = { start: sources.find((source) => source.url === url)?.start };
       const request = { from: { url }, range, seam, verification, unscrapedUntilMs: unscrapedUntil(state) };
       const { loss, damage, agreement } = await this.#thread.run('copy', request, onProgress);

@@ -10,6 +10,7 @@ import { Follower, type FollowerThreads } from './follower.ts';
 import { HistoryImport } from './history_import.ts';
 import { hasHistory, isEmpty, type TakeoverState } from './machine/state.ts';
 import { missingAlertmanager, missingRules, TargetComparison } from './obstacles.ts';
+import type { Writer } from './thread/origins.ts';
 import type { Survey } from './thread/server_state.ts';
 
 const tickMs = 500;
@@ -33,6 +34,7 @@ export class Importer {
   readonly #threads: FollowerThreads;
   readonly #history: HistoryImport;
   readonly #followers = new Map<string, Follower>();
+  readonly #listed = new Map<string, Writer[]>();
   readonly #targets = new TargetComparison();
   readonly #compared = new WeakSet<Survey>();
   readonly #timers: readonly Timer[];
@@ -50,7 +52,7 @@ export class Importer {
     this.#deps = deps;
     this.#responding = responding;
     this.#threads = { quick: deps.newThread({ isBulk: false }), full: deps.newThread({ isBulk: true }) };
-    this.#history = new HistoryImport(deps, (url) => this.#followerOf(url).takeSurvey());
+    this.#history = new HistoryImport(deps, (url, config) => this.#followerOf(url).takeSurvey(config));
     this.#startedMs = deps.clock.monotonicMs();
     const paced = (tookMs: number): number => {
       const shareMs = (deps.config()?.intervalDefaultMs ?? 0) / 3;
@@ -108,7 +110,7 @@ export class Importer {
   }
 
   #followerOf(url: string): Follower {
-    const follower = this.#followers.get(url) ?? new Follower(url, this.#threads, this.#deps);
+    const follower = this.#followers.get(url) ?? new Follower(url, this.#threads, this.#listed, this.#deps);
     this.#followers.set(url, follower);
     return follower;
   }
@@ -138,7 +140,7 @@ export class Importer {
   async #mayTakeOver(state: TakeoverState, config: OwnConfig, urls: readonly string[]): Promise<boolean> {
     const isDue = hasHistory(state) && state.sources.every((one) => isEmpty(one) || urls.includes(one.url));
     const followers = urls.map((url) => this.#followerOf(url));
-    if (isDue) for (const follower of followers) await follower.takeSurvey();
+    if (isDue) for (const follower of followers) await follower.takeSurvey(config);
     const surveys = followers.flatMap(({ survey }) => survey ?? []);
     if (surveys.every((survey) => this.#compared.has(survey))) return isDue;
     const { targets, withoutAlertmanager, clock } = this.#deps;

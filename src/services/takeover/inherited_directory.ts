@@ -11,8 +11,9 @@ import {
   type TakeoverState,
   unscrapedUntil,
 } from './machine/state.ts';
-import { seamSettings, unscrapedSelectors } from './seam_settings.ts';
+import { jobsOf, ruleWriters, seamSettings, targetWriters, unscrapedSelectors } from './seam_settings.ts';
 import type { CopyProgress, CopyRequest } from './thread/messages.ts';
+import { knownWriters } from './writers.ts';
 
 const retryMs = 60_000;
 
@@ -84,12 +85,23 @@ export class InheritedDirectory {
 
   /** Call when `self` has become the state's reader, which it ceases to be at the end. Never rejects. */
   async read(state: TakeoverState, config: OwnConfig, self: Holder): Promise<void> {
-    const { store, clock, log, isShadow } = this.#deps;
+    const { store, clock, log, cluster, targets } = this.#deps;
     const directory = this.#directory;
-    const seam = { ...seamSettings(state, config, [], isShadow), covered: coveredOf(state) };
     this.#dueMs = Number.POSITIVE_INFINITY;
     log.info({ directory }, "Importing the rest of the history from Prometheus' files");
     try {
+      // No server may ever have listed its targets and rules.
+      const own = await targets().catch(() => []);
+      const writers = [
+        ...targetWriters(own),
+        ...ruleWriters(config.groups, config),
+        ...knownWriters(cluster.raft),
+      ];
+      const scrapedJobs = [...state.scrapedJobs, ...jobsOf(own)];
+      const seam = {
+        ...seamSettings({ ...state, scrapedJobs }, writers, Infinity),
+        covered: coveredOf(state),
+      };
       const damage = new Set<string>();
       const from = { directory, modifiedMs: this.#modifiedMs };
       const request = { from, seam, unscrapedUntilMs: unscrapedUntil(state) };

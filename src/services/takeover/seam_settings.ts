@@ -1,46 +1,42 @@
-/** Tells an import which series both systems produce, and selects the others. */
-import { alertsForStateMetric, alertsMetric, scheduleOf } from '../../alerts/rules/index.ts';
+/** Tells an import which targets and rules write Prometheus' series, and selects the other series. */
+import { alertsForStateMetric, alertsMetric, groupSchedule } from '../../alerts/rules/index.ts';
 import { metricNameLabel, quoteGo, quoteMeta } from '../../lib/model/index.ts';
-import type { OwnConfig } from './deps.ts';
+import type { OwnConfig, OwnTarget } from './deps.ts';
 import type { TakeoverState } from './machine/state.ts';
-import type { RuleSchedule } from './thread/seam.ts';
-import type { SeamSettings } from './thread/seam_filter.ts';
+import { type SeamSettings, targetId, type Writer } from './thread/origins.ts';
 import type { SourceGroup } from './thread/server_state.ts';
 
-/** The groups start a moment after the commit, and Prometheus' results fill the steps in between. */
-const ruleStartMs = 5_000;
+/** The cluster stores a scrape within this time of its timestamp, unless `scrape_timeout` is very long. */
+export const heldMs = 60_000;
 
 /** A group's schedule depends on the path of its file, so Prometheus' may differ from the cluster's. */
-function schedulesOf(config: OwnConfig, theirs: readonly SourceGroup[]): Map<string, RuleSchedule[]> {
-  const schedules = new Map<string, RuleSchedule[]>();
-  const namesakes = Map.groupBy(theirs, ({ name }) => name);
-  for (const group of config.groups) {
-    const ofGroup = [group, ...(namesakes.get(group.name) ?? [])].map((one): RuleSchedule => {
-      const { intervalMs, offsetMs } = scheduleOf({ ...group, ...one }, config.intervalDefaultMs);
-      return { intervalMs, phaseMs: offsetMs - (group.queryOffsetMs ?? config.queryOffsetDefaultMs) };
-    });
-    const metrics = group.rules.flatMap(({ record }) => record || [alertsMetric, alertsForStateMetric]);
-    for (const metric of new Set(metrics))
-      schedules.set(metric, [...(schedules.get(metric) ?? []), ...ofGroup]);
-  }
-  return schedules;
+export function ruleWriters(groups: readonly SourceGroup[], config: OwnConfig): Writer[] {
+  const offsets = new Map(config.groups.map(({ name, queryOffsetMs }) => [name, queryOffsetMs]));
+  return groups.flatMap(({ file, name, intervalMs: given, rules }) => {
+    const { intervalMs, offsetMs } = groupSchedule(file, name, given || config.intervalDefaultMs);
+    const phaseMs = offsetMs - (offsets.get(name) ?? config.queryOffsetDefaultMs);
+    const metrics = rules.flatMap(({ record }) => record || [alertsMetric, alertsForStateMetric]);
+    return Array.from(new Set(metrics), (metric) => ({
+      id: `${metric} ${intervalMs} ${phaseMs}`,
+      rule: { metric, intervalMs, phaseMs },
+    }));
+  });
 }
 
-export function seamSettings(
-  { active, scrapedJobs, isVersion2 = false }: TakeoverState,
-  config: OwnConfig,
-  theirs: readonly SourceGroup[],
-  isShadow: boolean,
-): SeamSettings {
-  const sinceMs = active?.sinceMs ?? Number.POSITIVE_INFINITY;
-  return {
-    scrapedJobs,
-    awaitsScrapes: active === undefined,
-    normalizes: isVersion2,
-    schedules: schedulesOf(config, theirs),
-    pushedFromMs: isShadow ? Number.POSITIVE_INFINITY : sinceMs,
-    ownRulesFromMs: sinceMs + ruleStartMs,
-  };
+export const targetWriters = (targets: readonly OwnTarget[]): Writer[] =>
+  targets.map(({ labels: { job, instance }, jobs, isRead }) => ({
+    id: targetId(job, instance),
+    jobs,
+    isRead,
+  }));
+
+export const jobsOf = (targets: readonly OwnTarget[]): string[] =>
+  targets.flatMap(({ labels, jobs }) => jobs ?? labels['job'] ?? '');
+
+export function seamSettings(state: TakeoverState, writers: readonly Writer[], nowMs: number): SeamSettings {
+  const { beganMs, active, listedFromMs = Infinity, isVersion2 = false } = state;
+  const [scrapedJobs, takenOverMs] = [new Set(state.scrapedJobs), active?.sinceMs ?? Infinity];
+  return { writers, scrapedJobs, listedFromMs, isVersion2, beganMs, takenOverMs, heldFromMs: nowMs - heldMs };
 }
 
 const anyOf = (values: readonly string[]): string => quoteGo(values.map(quoteMeta).join('|'));

@@ -31,8 +31,8 @@ export async function firstScrapeMs(
 }
 
 /**
- * The jobs whose equal samples mark the end of an import. A job that only one server scrapes does not, because a takeover keeps
- * importing it. A job that neither scrapes may be federated or pushed.
+ * The jobs whose equal samples mark the end of an import. A job that only one server scrapes does not, because a takeover imports
+ * it for longer. A job that neither scrapes may be federated or pushed.
  */
 function markingJobs([a, b]: Pair<ReadonlySet<string>>): string[] {
   const common = [...a].filter((job) => b.has(job));

@@ -163,7 +163,12 @@ test('history moves from the URL of a Prometheus into a cluster', {
     async function* filter(all: AsyncIterable<SeriesColumns>): AsyncGenerator<SeriesColumns> {
       for await (const series of all) yield { ...series, labels: series.labels.with('job', 'copy') };
     }
-    const options = { api, selectors: ['{job="app"}'], filter, temporaryDirectory: work };
+    const options = {
+      api,
+      selectors: ['{job="app"}'],
+      filterOf: async () => filter,
+      temporaryDirectory: work,
+    };
     const wanted = relabeled(
       filtered(expected, (series) => series.includes('job="app"')),
       'copy',

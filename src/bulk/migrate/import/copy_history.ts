@@ -45,10 +45,13 @@ export interface HistoryOptions {
   readonly isUnverified?: boolean | undefined;
   readonly start?: HistoryStart | undefined;
   /**
-   * Yields what is to be written. It is called for each period and each group of shards, and is given each of their series
-   * once, without external labels. The columns of a series are valid until the next one is requested.
+   * Is called for each period, whose series it may read first, without external labels. The function that it returns gets
+   * them again, for each group of shards, and yields what is to be written. The columns of a series are valid until the next one is requested.
    */
-  readonly filter?: (series: AsyncIterable<SeriesColumns>, period: TimeRange) => AsyncIterable<SeriesColumns>;
+  readonly filterOf?: (
+    period: TimeRange,
+    all: Iterable<SeriesColumns>,
+  ) => Promise<(series: AsyncIterable<SeriesColumns>) => AsyncIterable<SeriesColumns>>;
   /** An existing directory, for files that have no name once they are open. */
   readonly temporaryDirectory: string;
   /** From 0 to 1: the share of their usual size that the buffers get. */
@@ -119,11 +122,15 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
 const damageOf = ({ damage }: Findings): string[] =>
   [...damage].map(([where, reason]) => `${where}: ${reason}`);
 
+function* seriesOf(part: Part): Generator<SeriesColumns> {
+  for (let group = 0; group < groupCount; group++) yield* part.read(group);
+}
+
 async function copyParts(
   { parts, start }: Source,
   client: TransferClient,
   scope: Scope,
-  { api, range, filter = (series) => series, memoryShare = 1, signal, onProgress }: HistoryOptions,
+  { api, range, filterOf, memoryShare = 1, signal, onProgress }: HistoryOptions,
 ): Promise<Pick<HistoryOutcome, 'counts' | 'agreement'>> {
   const [{ findings }, expired] = [scope, expiredOf(scope)];
   const writer = client.writer({ memoryShare });
@@ -155,8 +162,9 @@ async function copyParts(
       minMs: Math.max(findings.minMs, startMs),
       maxMs: Math.min(findings.maxMs, startMs + lengthMs - 1),
     };
+    const filter = await filterOf?.(period, seriesOf(part));
     for (let group = 0; group < groupCount; group++) {
-      for await (const series of filter(paced(part, group), period)) {
+      for await (const series of filter?.(paced(part, group)) ?? paced(part, group)) {
         state.samples += series.timestamps.length;
         await writer.add(series, part.span);
       }

@@ -15,7 +15,7 @@ export const overlapMs = 300_000;
 const followMaxMs = 3_600_000;
 /** Prometheus accepts a sample that is this much older than its newest, also without an out-of-order window. */
 export const backlogMs = 3_600_000;
-/** Keeps the entry small. The series of further jobs are compared with the stored ones only until the takeover. */
+/** Keeps the entry small. Further jobs are read more often. */
 const jobsMax = 2_000;
 
 /** Both ends are included. */
@@ -92,6 +92,8 @@ export interface TakeoverState {
   readonly directories: Readonly<Record<string, number>>;
   /** The `job` labels of the series that Prometheus scrapes. */
   readonly scrapedJobs: readonly string[];
+  /** From this time on, all targets and rules of this attempt are among the remembered writers. */
+  readonly listedFromMs?: number | undefined;
   /** A server is Prometheus 2, which stores `le="1"` where the cluster stores `le="1.0"`. */
   readonly isVersion2?: boolean | undefined;
   readonly report: Report;
@@ -118,7 +120,12 @@ export type ImportEvent =
   /** Without `checkedMs`, it gives the intake before the first read. */
   | { readonly type: 'checked'; readonly url: string; readonly intake: Intake; readonly checkedMs?: number }
   | { readonly type: 'damaged'; readonly damage: string }
-  | { readonly type: 'surveyed'; readonly scrapedJobs: readonly string[]; readonly isVersion2?: boolean }
+  | {
+      readonly type: 'surveyed';
+      readonly scrapedJobs: readonly string[];
+      readonly isVersion2?: boolean;
+      readonly listedMs?: number | undefined;
+    }
   | { readonly type: 'reported'; readonly report: Report }
   | { readonly type: 'gapsRecorded'; readonly gaps: string }
   | { readonly type: 'caughtUp'; readonly nowMs: number }
@@ -248,7 +255,13 @@ function progressed(state: TakeoverState, event: ImportEvent): TakeoverState {
       return { ...state, damage: state.damage ?? event.damage };
     case 'surveyed': {
       const scrapedJobs = [...new Set([...state.scrapedJobs, ...event.scrapedJobs])].slice(0, jobsMax);
-      return { ...state, scrapedJobs, isVersion2: state.isVersion2 || event.isVersion2 || undefined };
+      const listedFromMs = state.listedFromMs ?? event.listedMs;
+      return {
+        ...state,
+        scrapedJobs,
+        listedFromMs,
+        isVersion2: state.isVersion2 || event.isVersion2 || undefined,
+      };
     }
     case 'reported':
       return { ...state, report: event.report };
@@ -346,7 +359,15 @@ function seen(
   }));
   if (!hasGoneBack) return after;
   const sources = after.sources.map((one) => withUnfollowed(one, nowMs));
-  return { ...after, sources, beganMs: nowMs, active: undefined, directories: {}, report: { obstacles: [] } };
+  return {
+    ...after,
+    sources,
+    beganMs: nowMs,
+    active: undefined,
+    listedFromMs: undefined,
+    directories: {},
+    report: { obstacles: [] },
+  };
 }
 
 /** Adds the time since the last import to the missing history. */

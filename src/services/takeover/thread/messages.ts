@@ -3,7 +3,7 @@ import type { RuleGroupConfig } from '../../../alerts/rules/index.ts';
 import type { HistoryStart, ServerSettings } from '../../../bulk/migrate/index.ts';
 import type { EntryUpdate, KeyedEntry } from '../../../cluster/index.ts';
 import type { Intake, Range, Skipped } from '../machine/state.ts';
-import type { SeamSettings } from './seam_filter.ts';
+import type { SeamSettings } from './origins.ts';
 import type { SourceSize, Survey } from './server_state.ts';
 
 export interface ThreadSettings {
@@ -40,9 +40,9 @@ export interface CopyProgress {
 }
 
 export interface CopyResult {
-  readonly sharedJobs: readonly string[];
-  readonly unsharedMetrics: readonly string[];
-  readonly unsharedJobs: readonly string[];
+  /** The metrics and jobs of the series that were pushed to Prometheus, although it scrapes their job. */
+  readonly pushedMetrics: readonly string[];
+  readonly pushedJobs: readonly string[];
   /** The files that could not be read, and the series that could not be stored. */
   readonly damage: readonly string[];
   /** With `verification`: the samples that the server has counted, and those that it has sent. */
@@ -67,6 +67,7 @@ export interface Tasks {
     memoryShare: number,
   ): Promise<CopyResult>;
   survey(url: string): Promise<Survey>;
+  families(url: string): Promise<string[] | undefined>;
   size(url: string): Promise<SourceSize>;
   intake(url: string): Promise<Intake>;
   /** Returns the updates that make the saved alerts those of the servers. */

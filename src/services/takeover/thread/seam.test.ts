@@ -1,128 +1,158 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../lib/base/index.ts';
-import { Labels, setStaleNaN } from '../../../lib/model/index.ts';
-import { choose, neighbourMsMax, type SeamRules } from './seam.ts';
+import { Labels, type SeriesColumns, setStaleNaN } from '../../../lib/model/index.ts';
+import { overlapMs, type Range } from '../machine/state.ts';
+import { originsIn, type SeamSettings, targetId } from './origins.ts';
+import { choose } from './seam.ts';
 
-const never = Number.POSITIVE_INFINITY;
 const every = (intervalMs: number, fromMs: number, toMs: number): number[] =>
   Array.from(
     { length: Math.max(0, Math.floor((toMs - fromMs) / intervalMs) + 1) },
     (_, i) => fromMs + i * intervalMs,
   );
+const target = { id: targetId('app', 'a'), isTheirs: true } as const;
+const rule = { id: 'm', rule: { metric: 'm', intervalMs: 30_000, phaseMs: 7 } };
 
-/** The timestamps that an import of `range` adds. */
-function imported(
-  theirs: readonly number[],
-  stored: readonly number[],
-  given: Partial<SeamRules>,
-  staleMs?: number,
-): number[] {
-  const rules = {
-    range: { minMs: 0, maxMs: 1e6 },
-    nowMs: 1e9,
-    isScraped: true,
-    pushedFromMs: never,
-    schedules: [],
-    ownRulesFromMs: never,
-    ...given,
-  };
-  const within = (all: readonly number[], marginMs: number): Float64Array =>
-    Float64Array.from(
-      all.filter((ms) => ms >= rules.range.minMs - marginMs && ms <= rules.range.maxMs + marginMs),
-    ).sort();
-  const timestamps = within(theirs, 0);
-  const values = new Float64Array(timestamps.length);
-  if (staleMs !== undefined) setStaleNaN(values, timestamps.indexOf(staleMs));
-  const { picks } = choose(
-    { labels: Labels.empty, timestamps, values },
-    within(stored, neighbourMsMax),
-    rules,
-  );
-  return picks.map((at) => timestamps[at] as number);
+interface Case extends Partial<SeamSettings> {
+  readonly labels?: Record<string, string>;
+  /** The timestamps of the target's `up`. By default they are those of the series. */
+  readonly ups?: readonly number[];
+  readonly range?: Range;
+  readonly staleMs?: number;
 }
 
-test('a series that both systems scrape has neither a hole nor doubled samples, however it is read', () => {
+/** The timestamps that an import adds. That of a marker which it makes is negative. */
+function imported(theirs: readonly number[], stored: readonly number[], given: Case = {}): number[] {
+  const { labels, ups = theirs, range = { minMs: 0, maxMs: 1e7 }, staleMs = -1 } = given;
+  const within = (all: readonly number[], marginMs = 0): Float64Array =>
+    Float64Array.from(
+      all.filter((ms) => ms >= range.minMs - marginMs && ms <= range.maxMs + marginMs),
+    ).sort();
+  const seriesOf = (times: readonly number[], own: Case['labels']): SeriesColumns => ({
+    labels: Labels.fromRecord({ __name__: 'm', job: 'app', instance: 'a', ...own }),
+    timestamps: within(times),
+    values: new Float64Array(within(times).length),
+  });
+  const series = seriesOf(theirs, labels);
+  if (series.timestamps.length === 0) return [];
+  if (series.timestamps.includes(staleMs)) setStaleNaN(series.values, series.timestamps.indexOf(staleMs));
+  const settings: SeamSettings = {
+    writers: [target],
+    families: new Set(),
+    scrapedJobs: new Set(['app']),
+    listedFromMs: 0,
+    isVersion2: false,
+    beganMs: 0,
+    takenOverMs: Infinity,
+    heldFromMs: Infinity,
+    ...given,
+  };
+  const origin = originsIn([seriesOf(ups, { __name__: 'up' })], settings)(series);
+  if (origin === undefined) return [...series.timestamps];
+  const { picks, marker } = choose(series, within(stored, overlapMs), origin, range);
+  return picks.map((at, i) => (i === marker ? -1 : 1) * (series.timestamps[at] as number));
+}
+
+test("Prometheus' scrapes end at the cluster's first, without a gap, however they are read", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const random = seededRandom(seed);
     const intervalMs = [5_000, 15_000, 30_000, 60_000][random.below(4)] as number;
     const [beganMs, endMs] = [1_000_000, 3_000_000];
-    const theirs = every(intervalMs, random.below(intervalMs), endMs);
-    const holeMs = beganMs + 300_000 + random.below(600_000);
-    const holeEndMs = holeMs + random.below(200_000);
-    const ours = every(intervalMs, beganMs + random.below(intervalMs), endMs).filter(
-      (ms) => ms < holeMs || ms > holeEndMs,
-    );
+    const theirs = every(intervalMs, 2 * random.below(intervalMs / 2), endMs);
+    const firstMs = beganMs + 2 * random.below(200_000) + 1;
+    const [ours, takenOverMs] = [every(intervalMs, firstMs, endMs), firstMs + random.below(1_000_000)];
     const added: number[] = [];
     // The importer divides a range where a block ends.
     const boundaryMs = beganMs + random.below(1_000_000);
     const read = (minMs: number, maxMs: number): void => {
-      const isDivided = minMs < boundaryMs && boundaryMs <= maxMs;
-      for (const range of isDivided
-        ? [
-            { minMs: boundaryMs, maxMs },
-            { minMs, maxMs: boundaryMs - 1 },
-          ]
-        : [{ minMs, maxMs }]) {
+      const ranges = [
+        { minMs: Math.max(minMs, boundaryMs), maxMs },
+        { minMs, maxMs: Math.min(maxMs, boundaryMs - 1) },
+      ];
+      for (const range of ranges) {
         // The newest scrape may not be stored yet.
-        const stored = [...ours.filter((ms) => ms < maxMs - intervalMs / 2), ...added];
-        added.push(...imported(theirs, stored, { range, nowMs: maxMs }));
+        const stored = [...ours.filter((ms) => ms < maxMs - 10_000), ...added];
+        const given = { range, beganMs, heldFromMs: maxMs - 60_000 };
+        added.push(...imported(theirs, stored, maxMs < takenOverMs ? given : { ...given, takenOverMs }));
       }
     };
     read(0, beganMs);
-    for (let nowMs = beganMs; nowMs < endMs; nowMs += 60_000) read(nowMs - 300_000, nowMs + 60_000);
-    const all = [...ours, ...added].sort((a, b) => a - b);
-    const distances = all.slice(1).map((ms, i) => ms - (all[i] as number));
+    for (let nowMs = beganMs; nowMs < endMs; nowMs += 61_000) read(nowMs - overlapMs, nowMs + 61_000);
+    read(0, endMs);
+    const before = theirs.filter((ms) => ms < firstMs);
+    const lastMs = before.at(-1) as number;
+    // If a period begins with Prometheus' last sample, nothing shows whose the previous one is. The gap stays below two intervals.
+    if (lastMs >= boundaryMs && lastMs - intervalMs < boundaryMs && !added.includes(lastMs)) before.pop();
     assert.deepEqual(
-      all.filter((ms) => ms < beganMs - intervalMs),
-      theirs.filter((ms) => ms < beganMs - intervalMs),
+      added.sort((a, b) => a - b),
+      before,
       `seed ${seed}`,
     );
-    assert.ok(Math.max(...distances) <= 2 * intervalMs, `seed ${seed} has a hole`);
-    // A scrape that is not stored yet can get a neighbour at the start, after the hole and after the boundary.
-    assert.ok(all.length <= theirs.length + 4, `seed ${seed} has ${all.length} samples for ${theirs.length}`);
   }
 });
 
-test('an irregular series loses nothing beside a period that is imported already', () => {
-  const theirs = [100_000, 400_000, 700_000, 999_990, 1_000_010];
-  assert.deepEqual(imported(theirs, [1_000_010], {}), theirs.slice(0, 4));
+test('the samples of a target that the cluster lacks end at the takeover, with a marker once they are old', () => {
+  const theirs = every(30_000, 0, 150_000);
+  assert.deepEqual(imported(theirs, [], { takenOverMs: 50_000 }), [0, 30_000, -60_000]);
+  assert.deepEqual(imported(theirs, [], { takenOverMs: 50_000, heldFromMs: 55_000 }), [0, 30_000]);
+  assert.deepEqual(imported(theirs, [170_000], { takenOverMs: 50_000 }), [0, 30_000]);
+  assert.deepEqual(imported(theirs, [], { heldFromMs: 40_000 }), [0, 30_000]);
 });
 
-test('after the takeover, a sender may alternate between the systems', () => {
-  const [theirs, ours] = [every(30_000, 0, 900_000), every(30_000, 615_000, 900_000)];
-  assert.deepEqual(imported(theirs, ours, { isScraped: false, pushedFromMs: 600_000 }), theirs);
-  // Before it, the cluster can only have scraped the series, as with honor_labels.
-  assert.equal(imported(theirs, ours, { isScraped: false }).at(-1), 570_000);
+test('pushed samples are imported whole, whatever their labels, also if a sender alternates between the systems', () => {
+  const [theirs, ours, ups] = [
+    every(30_000, 1, 900_000),
+    every(30_000, 15_001, 900_000),
+    every(30_000, 0, 900_000),
+  ];
+  for (const labels of [{ job: 'sender' }, { instance: 'far' }, {}])
+    assert.deepEqual(
+      imported(theirs, ours, { labels, ups, takenOverMs: 0, writers: [target, rule] }),
+      theirs,
+    );
+  const moved = imported(ups, [], { takenOverMs: 0, writers: [{ ...target, goneMs: 860_000 }] });
+  assert.deepEqual(moved, [870_000, 900_000], 'an agent has taken the place of the target');
 });
 
-test("Prometheus' rule results end at the takeover with their marker, but pushed ones of that name go on", () => {
-  const rules = { schedules: [{ intervalMs: 30_000, phaseMs: 7 }], ownRulesFromMs: 500_000 };
-  const [results, pushed] = [every(30_000, 400_000 - 10_000 + 7, 700_000), every(30_000, 400_000, 700_000)];
-  assert.deepEqual(imported(results, [], rules, 570_007), [390_007, 420_007, 450_007, 480_007, 570_007]);
-  assert.deepEqual(imported(pushed, [], rules), pushed);
+test('scrapes are recognized behind honor_labels, and with timestamps of their own', () => {
+  const [theirs, ours] = [every(30_000, 0, 900_000), every(30_000, 45_000, 900_000)];
+  const honored = { labels: { job: 'batch', instance: '' }, writers: [{ ...target, jobs: ['batch'] }] };
+  assert.deepEqual(imported(theirs, ours, honored), [0, 30_000]);
+  assert.deepEqual(imported(theirs, ours, { ...honored, ups: [5] }), theirs);
+  const former = { id: 'former', jobs: ['batch'], goneMs: 0 };
+  assert.deepEqual(
+    imported(theirs, ours, { ...honored, writers: [former, ...honored.writers] }),
+    [0, 30_000],
+  );
+  assert.deepEqual(
+    imported(theirs, ours, { ...honored, writers: [{ ...target, isRead: false }] }),
+    [0, 30_000],
+  );
+  assert.deepEqual(imported(theirs, ours, { ups: [5], families: new Set(['m']) }), [0, 30_000]);
+});
+
+test('the time between two runs of the cluster is imported, also for a target that nothing lists any more', () => {
+  const theirs = every(30_000, 0, 300_000);
+  const ours = [...every(30_000, 40_000, 100_000), ...every(30_000, 250_000, 300_000)];
+  const between = [0, 30_000, 150_000, 180_000, 210_000, 240_000];
+  assert.deepEqual(imported(theirs, ours, { beganMs: 255_000 }), between);
+  assert.deepEqual(imported(theirs, ours, { writers: [], listedFromMs: 400_000 }), between);
+});
+
+test("Prometheus' rule results end just after the takeover, and are never held before it", () => {
+  const given = { writers: [rule], takenOverMs: 57_000, heldFromMs: 0 };
+  const results = every(30_000, 7, 150_000);
+  assert.deepEqual(imported(results, [], given), [7, 30_007]);
+  assert.deepEqual(imported(results, [], { ...given, heldFromMs: 70_000 }), [7, 30_007, 60_007]);
+  assert.deepEqual(imported(results, [58_000], given), [7, 30_007]);
+  assert.deepEqual(imported(results, [], { ...given, staleMs: 120_007 }), [7, 30_007, -90_007]);
 });
 
 test('the other server of a pair adds its pushed samples to the imported time, but no scrapes or rule results', () => {
-  const covered = { scrapes: { minMs: 60_000, maxMs: 90_000 }, results: { minMs: 60_000, maxMs: 120_000 } };
-  const times = every(30_000, 30_000, 150_000);
-  const schedules = [{ intervalMs: 30_000, phaseMs: 0 }];
-  assert.deepEqual(imported(times, [], { covered }), [30_000, 120_000, 150_000]);
-  assert.deepEqual(imported(times, [], { covered, schedules, isScraped: false }), [30_000, 150_000]);
-  assert.deepEqual(imported(times, [], { covered, isScraped: false }), times);
-});
-
-test("the newest sample waits for the cluster's first scrape, which may double it", () => {
-  const theirs = every(30_000, 0, 600_000);
-  assert.equal(imported(theirs, [], { nowMs: 601_000, awaitsScrapes: true }).at(-1), 510_000);
-  assert.equal(imported(theirs, [602_000], { nowMs: 640_000, awaitsScrapes: true }).at(-1), 570_000);
-});
-
-test('a first scrape that takes its whole interval, and is stored seconds later, is not doubled', () => {
-  for (const intervalMs of [2_000, 15_000, 60_000]) {
-    const firstMs = 600_000 + 0.7 * intervalMs;
-    const nowMs = firstMs + intervalMs + 9_000;
-    const added = imported(every(intervalMs, 0, nowMs), [], { nowMs, awaitsScrapes: true });
-    assert.equal(added.at(-1), 600_000 - intervalMs);
-  }
+  const covered = { scrapes: { minMs: 60_000, maxMs: 90_007 }, results: { minMs: 60_000, maxMs: 120_007 } };
+  const times = every(30_000, 30_007, 150_007);
+  assert.deepEqual(imported(times, [], { covered }), [30_007, 120_007, 150_007]);
+  assert.deepEqual(imported(times, [], { covered, writers: [rule] }), [30_007, 150_007]);
+  assert.deepEqual(imported(times, [], { covered, labels: { job: 'sender' } }), times);
 });

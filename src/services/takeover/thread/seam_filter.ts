@@ -2,158 +2,102 @@
 import { normalized } from '../../../bulk/migrate/index.ts';
 import {
   isStaleAt,
+  type Labels,
   matchersCovering,
   metricNameLabel,
   pickPoints,
   pointsOf,
   type SeriesColumns,
   seriesOfPoints,
+  setStaleNaN,
 } from '../../../lib/model/index.ts';
 import { sliceOf, type TransferClient } from '../../../storage/transfer/index.ts';
-import type { Range } from '../machine/state.ts';
-import { choose, neighbourMsMax, type RuleSchedule, type SeamRules } from './seam.ts';
+import { overlapMs, type Range } from '../machine/state.ts';
+import { originsIn, type SeamSettings } from './origins.ts';
+import { choose, type Origin } from './seam.ts';
 
 const dayMs = 86_400_000;
-const batchSamplesMax = 500_000;
-const batchSeriesMax = 2_000;
-const batchNamesMax = 200;
+const batchMax = { samples: 500_000, series: 2_000, names: 200 } as const;
 /** A label with a longer list of values does not narrow the read of a batch. */
 const patternLengthMax = 4_000;
-const none = new Float64Array(0);
 
-export interface SeamSettings
-  extends Pick<SeamRules, 'pushedFromMs' | 'ownRulesFromMs' | 'covered' | 'awaitsScrapes'> {
-  readonly scrapedJobs: readonly string[];
-  /** Spell `le` and `quantile` of scraped and recorded series as the cluster does, so that each series continues. */
-  readonly normalizes: boolean;
-  /** By the metric that the rules store. */
-  readonly schedules: ReadonlyMap<string, readonly RuleSchedule[]>;
+type Cluster = Pick<TransferClient, 'info' | 'shardOf' | 'ranges' | 'read'>;
+type Produced = SeriesColumns & { readonly origin: Origin };
+
+/** Returns the filter for one period, whose series are `all`. `onPushed` gets the live series that were pushed to Prometheus. */
+export async function seamFilter(
+  cluster: Cluster,
+  settings: SeamSettings & { readonly memoryShare: number; readonly onPushed: (labels: Labels) => void },
+  range: Range,
+  all: Iterable<SeriesColumns>,
+): Promise<(series: AsyncIterable<SeriesColumns>) => AsyncIterable<SeriesColumns>> {
+  const { beganMs, covered, isVersion2, scrapedJobs, writers, memoryShare } = settings;
+  // Most of the history is older than anything that the cluster has.
+  let isWhole = range.maxMs < Math.min(beganMs - overlapMs, covered?.results.minMs ?? Infinity);
+  for (let shard = 0; isWhole && shard < cluster.info.shards; shard++) {
+    const stored = await cluster.ranges(shard, { fromMs: range.minMs, toMs: range.maxMs });
+    isWhole = stored.every(({ fromMs, toMs }) => fromMs > range.maxMs || toMs < range.minMs);
+  }
+  const originOf = isWhole ? undefined : originsIn(all, settings);
+  const recorded = new Set(writers.map(({ rule }) => rule?.metric));
+  return async function* (group) {
+    let [batch, samples, names] = [[] as Produced[], 0, new Set<string>()];
+    for await (const given of group) {
+      const [{ labels, timestamps }, last] = [given, given.timestamps.length - 1];
+      if (last < 0) continue;
+      // The cluster spells `le` and `quantile` as Prometheus 3 does, and each series must continue.
+      const normalizes =
+        isVersion2 && (scrapedJobs.has(labels.get('job')) || recorded.has(labels.metricName));
+      const [series, origin] = [
+        normalizes ? { ...given, labels: normalized(labels) } : given,
+        originOf?.(given),
+      ];
+      if (!origin?.isProduced(timestamps[last] as number) && !isStaleAt(series, last))
+        settings.onPushed(labels);
+      if (origin === undefined) yield series;
+      else if ((timestamps[0] as number) >= origin.endMs) yield* chosen({ ...series, origin }, [], range);
+      else {
+        const count = batch.push({ ...sliceOf(series, 0, last + 1), origin });
+        samples += last + 1;
+        const hasRoom = count < batchMax.series && names.add(labels.metricName).size < batchMax.names;
+        if (hasRoom && samples < memoryShare * batchMax.samples) continue;
+        yield* compared(cluster, batch, range);
+        [batch, samples, names] = [[], 0, new Set()];
+      }
+    }
+    yield* compared(cluster, batch, range);
+  };
 }
 
-type Cluster = Pick<TransferClient, 'shardOf' | 'ranges' | 'read'>;
-
-export class SeamFilter {
-  /** The jobs of the series that both systems turned out to scrape. With `honor_labels`, no target has these jobs. */
-  readonly sharedJobs: Set<string> = new Set();
-  /** The metrics and jobs of the live series that only Prometheus gets, although it scrapes their job. */
-  readonly unsharedMetrics: Set<string> = new Set();
-  readonly unsharedJobs: Set<string> = new Set();
-  readonly #cluster: Cluster;
-  readonly #settings: SeamSettings;
-  readonly #scrapedJobs: ReadonlySet<string>;
-  readonly #nowMs: number;
-  readonly #memoryShare: number;
-
-  constructor(cluster: Cluster, settings: SeamSettings, nowMs: number, memoryShare = 1) {
-    this.#cluster = cluster;
-    this.#settings = settings;
-    this.#scrapedJobs = new Set(settings.scrapedJobs);
-    this.#nowMs = nowMs;
-    this.#memoryShare = memoryShare;
-  }
-
-  async *filter(all: AsyncIterable<SeriesColumns>, range: Range): AsyncGenerator<SeriesColumns> {
-    const { ownRulesFromMs, covered } = this.#settings;
-    const isWhole =
-      range.maxMs <
-      Math.min(this.#nowMs - neighbourMsMax, ownRulesFromMs, covered?.results.minMs ?? ownRulesFromMs);
-    const hasSamples = new Map<number, boolean>();
-    let batch: SeriesColumns[] = [];
-    let samples = 0;
-    const names = new Set<string>();
-    for await (const given of all) {
-      if (given.timestamps.length === 0) continue;
-      const series = this.#normalized(given);
-      const shard = this.#cluster.shardOf(series.labels);
-      if (!hasSamples.has(shard)) hasSamples.set(shard, await this.#hasSamples(shard, range));
-      // Most of the history is older than anything that the cluster has.
-      if (hasSamples.get(shard) === false && isWhole) {
-        yield series;
-        continue;
-      }
-      batch.push(sliceOf(series, 0, series.timestamps.length));
-      samples += series.timestamps.length;
-      names.add(series.labels.metricName);
-      if (
-        samples < this.#memoryShare * batchSamplesMax &&
-        batch.length < batchSeriesMax &&
-        names.size < batchNamesMax
-      )
-        continue;
-      yield* this.#chosen(batch, range);
-      [batch, samples] = [[], 0];
-      names.clear();
-    }
-    yield* this.#chosen(batch, range);
-  }
-
-  #normalized(series: SeriesColumns): SeriesColumns {
-    const { normalizes, schedules } = this.#settings;
-    const { labels } = series;
-    if (!normalizes) return series;
-    const isProduced = this.#scrapedJobs.has(labels.get('job')) || schedules.has(labels.metricName);
-    return isProduced ? { ...series, labels: normalized(labels) } : series;
-  }
-
-  async #hasSamples(shard: number, { minMs, maxMs }: Range): Promise<boolean> {
-    // A short range is also compared with the samples around it.
-    if (maxMs - minMs < neighbourMsMax) return true;
-    const stored = await this.#cluster.ranges(shard, { fromMs: minMs, toMs: maxMs });
-    return stored.some(({ fromMs, toMs }) => fromMs <= maxMs && toMs >= minMs);
-  }
-
-  async *#chosen(batch: readonly SeriesColumns[], range: Range): AsyncGenerator<SeriesColumns> {
-    for (const [shard, ofShard] of Map.groupBy(batch, ({ labels }) => this.#cluster.shardOf(labels))) {
-      const stored = await this.#storedTimes(shard, ofShard);
-      for (const series of ofShard) {
-        const picks = this.#choose(series, stored.get(series.labels.key()) ?? none, range);
-        if (picks.length === series.timestamps.length) yield series;
-        else if (picks.length > 0) yield seriesOfPoints(series.labels, pickPoints(pointsOf(series), picks));
-      }
-    }
-  }
-
-  #choose(series: SeriesColumns, stored: Float64Array, range: Range): number[] {
-    const { labels, timestamps } = series;
-    const job = labels.get('job');
-    const schedules = this.#settings.schedules.get(labels.metricName) ?? [];
-    const isScraped = this.#scrapedJobs.has(job);
-    const rules = { ...this.#settings, range, nowMs: this.#nowMs, isScraped, schedules };
-    const { picks, hasDoubles } = choose(series, stored, rules);
-    if (schedules.length > 0) return picks;
-    const last = timestamps.length - 1;
-    const isLive = this.#nowMs - (timestamps[last] ?? 0) < neighbourMsMax && !isStaleAt(series, last);
-    if (hasDoubles) this.sharedJobs.add(job);
-    else if (isScraped && isLive) {
-      this.unsharedMetrics.add(labels.metricName);
-      this.unsharedJobs.add(job);
-    }
-    return picks;
-  }
-
-  /** The cluster's timestamps of these series, by label set, from shortly before their samples to shortly after. */
-  async #storedTimes(shard: number, all: readonly SeriesColumns[]): Promise<Map<string, Float64Array>> {
-    const wanted = all.map(({ labels }) => labels);
-    const startMs = Math.min(...all.map(({ timestamps }) => timestamps[0] as number)) - neighbourMsMax;
-    const endMs = Math.max(...all.map(({ timestamps }) => timestamps.at(-1) as number)) + neighbourMsMax;
-    const matchers = matchersCovering(wanted).filter(
+/** Reads the cluster's timestamps of these series, from shortly before their samples to shortly after. */
+async function* compared(cluster: Cluster, batch: Produced[], range: Range): AsyncGenerator<SeriesColumns> {
+  for (const [shard, all] of Map.groupBy(batch, ({ labels }) => cluster.shardOf(labels))) {
+    const startMs = Math.min(...all.map(({ timestamps }) => timestamps[0] as number)) - overlapMs;
+    const endMs = Math.max(...all.map(({ timestamps }) => timestamps.at(-1) as number)) + overlapMs;
+    const matchers = matchersCovering(all.map(({ labels }) => labels));
+    const narrow = matchers.filter(
       ({ name, value }) => name === metricNameLabel || value.length <= patternLengthMax,
     );
-    const selectors = [`{${matchers.join()}}`];
-    const times = new Map<string, Float64Array>(wanted.map((labels) => [labels.key(), none]));
+    const stored = new Map(all.map(({ labels }) => [labels.key(), [] as number[]]));
     // A read must stay within one UTC day.
-    for (let fromMs = Math.max(0, startMs); fromMs <= endMs;) {
+    for (let fromMs = Math.max(0, startMs); fromMs <= endMs; fromMs += dayMs - (fromMs % dayMs)) {
       const toMs = Math.min(endMs, fromMs - (fromMs % dayMs) + dayMs - 1);
-      for await (const { labels, timestamps } of this.#cluster.read({ shard, selectors, fromMs, toMs })) {
-        const earlier = times.get(labels.key());
-        if (earlier === undefined) continue;
-        const joined = new Float64Array(earlier.length + timestamps.length);
-        joined.set(earlier);
-        joined.set(timestamps, earlier.length);
-        times.set(labels.key(), joined);
+      for await (const one of cluster.read({ shard, selectors: [`{${narrow.join()}}`], fromMs, toMs })) {
+        const times = stored.get(one.labels.key());
+        if (times !== undefined) for (const ms of one.timestamps) times.push(ms);
       }
-      fromMs = toMs + 1;
     }
-    return times;
+    for (const series of all) yield* chosen(series, stored.get(series.labels.key()) ?? [], range);
   }
+}
+
+function* chosen(series: Produced, stored: readonly number[], range: Range): Generator<SeriesColumns> {
+  const { picks, marker } = choose(series, Float64Array.from(stored), series.origin, range);
+  if (picks.length === 0) return;
+  const points = pickPoints(pointsOf(series), picks);
+  if (marker !== undefined) {
+    setStaleNaN(points.values, marker);
+    points.histograms?.set(marker, null);
+  }
+  yield seriesOfPoints(series.labels, points);
 }

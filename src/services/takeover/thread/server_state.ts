@@ -21,6 +21,8 @@ export interface SourceGroup {
   readonly file: string;
   readonly name: string;
   readonly intervalMs: number;
+  /** `record` is empty for an alerting rule. */
+  readonly rules: readonly { readonly record: string }[];
 }
 
 export interface Survey {
@@ -126,12 +128,23 @@ export async function surveyOf(server: Server, signal: AbortSignal): Promise<Sur
       instance,
       health,
     })),
-    groups: groups.map(({ file, name, interval }) => ({
+    groups: groups.map(({ file, name, interval, rules }) => ({
       file,
       name,
       intervalMs: Math.round(interval * 1000),
+      rules: rules.map((rule) => ({ record: rule.type === 'recording' ? rule.name : '' })),
     })),
   };
+}
+
+/** The metric families that the server's targets describe. Undefined if a proxy hides them. */
+export async function familiesOf(server: Server, signal: AbortSignal): Promise<string[] | undefined> {
+  try {
+    return Object.keys((await server.data('/api/v1/metadata', { limit_per_metric: '1' }, signal)) ?? {});
+  } catch (error) {
+    if (error instanceof SourceError && error.kind === 'fatal') return undefined;
+    throw error;
+  }
 }
 
 export async function alertingRulesOf(server: Server, signal: AbortSignal): Promise<CopiedRule[]> {

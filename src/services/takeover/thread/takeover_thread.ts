@@ -4,11 +4,12 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { copiedAlertUpdates } from '../../../alerts/state/index.ts';
 import { copyHistory, LostHistoryError, SourceServer } from '../../../bulk/migrate/index.ts';
 import { systemClock as clock, errorText } from '../../../lib/base/index.ts';
+import type { Labels } from '../../../lib/model/index.ts';
 import { ClusterApi, type NodeConnection, TransferClient } from '../../../storage/transfer/index.ts';
 import { Garbage } from './garbage.ts';
 import type { CopyProgress, FromThread, Tasks, ThreadSettings, ToThread } from './messages.ts';
-import { SeamFilter } from './seam_filter.ts';
-import { alertingRulesOf, intakeOf, sizeOf, surveyOf } from './server_state.ts';
+import { seamFilter } from './seam_filter.ts';
+import { alertingRulesOf, familiesOf, intakeOf, sizeOf, surveyOf } from './server_state.ts';
 import { skippedHistory } from './skipped_history.ts';
 
 const apiDeadlineMs = 30_000;
@@ -50,7 +51,16 @@ const tasks: Tasks = {
       clock,
       onRetry: (retryReason) => onProgress({ ...last, retryReason }),
     });
-    const filter = new SeamFilter(await TransferClient.open(api), seam, clock.nowMs(), memoryShare);
+    const [cluster, pushedMetrics, pushedJobs] = [
+      await TransferClient.open(api),
+      new Set<string>(),
+      new Set<string>(),
+    ];
+    const onPushed = (labels: Labels): void => {
+      if (!seam.scrapedJobs.has(labels.get('job'))) return;
+      pushedMetrics.add(labels.metricName);
+      pushedJobs.add(labels.get('job'));
+    };
     const ranMs = 'url' in from ? clock.nowMs() : from.modifiedMs;
     const copied = copyHistory('url' in from ? { server: serverAt(from.url, 'samples') } : from, {
       api,
@@ -58,7 +68,7 @@ const tasks: Tasks = {
       selectors: selectors ?? [],
       isUnverified: verification === undefined,
       start: verification?.start,
-      filter: (series, period) => filter.filter(series, period),
+      filterOf: (period, all) => seamFilter(cluster, { ...seam, memoryShare, onPushed }, period, all),
       memoryShare,
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,
@@ -75,13 +85,13 @@ const tasks: Tasks = {
       },
     );
     return {
-      sharedJobs: [...filter.sharedJobs],
-      unsharedMetrics: [...filter.unsharedMetrics],
-      unsharedJobs: [...filter.unsharedJobs],
+      pushedMetrics: [...pushedMetrics],
+      pushedJobs: [...pushedJobs],
       ...outcome,
     };
   },
   survey: (url) => surveyOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
+  families: (url) => familiesOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
   size: (url) => sizeOf(serverAt(url, 'api'), AbortSignal.timeout(apiDeadlineMs)),
   intake: (url) =>
     intakeOf(serverAt(url, 'api'), Math.floor(clock.nowMs()), AbortSignal.timeout(apiDeadlineMs)),

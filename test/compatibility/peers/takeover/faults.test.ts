@@ -36,10 +36,12 @@ test('from a pair that shares the pushed samples, with a node killed during the 
   world.route = (count) => (world.replicas[(count >> 3) % 2] as Server).url;
   await change.startNodes(3);
   const killed = await importerOf(change);
+  const killedMs = Date.now();
   await killed.kill();
   await importerOf(change, killed);
   world.isReadable = true;
   await killed.restart();
+  const down = { fromMs: killedMs, toMs: Date.now() };
   await change.inSync();
   await change.hasSameAlerts();
   await change.checkHistory();
@@ -53,7 +55,7 @@ test('from a pair that shares the pushed samples, with a node killed during the 
   await change.replace(0);
   await change.checkPages();
   await change.checkPushes();
-  await change.checkSeam(stoppedMs);
+  await change.checkSeam(stoppedMs, down);
   await change.checkStatus();
 });
 

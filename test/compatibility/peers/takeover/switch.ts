@@ -174,8 +174,8 @@ export class Switch {
       .catch((cause) => assert.fail(`missing: ${missing}\n${cause}`));
   }
 
-  /** From before the nodes' start to `untilMs`, no series has a hole or doubled samples. */
-  async checkSeam(untilMs: number): Promise<void> {
+  /** From before the nodes' start to `untilMs`, no series has a hole or doubled samples. A node that is `down` misses scrapes. */
+  async checkSeam(untilMs: number, down = { fromMs: 0, toMs: 0 }): Promise<void> {
     const fromMs = this.#beganMs - intervalMs;
     for (const selector of [
       'up{job="app"}',
@@ -188,7 +188,14 @@ export class Switch {
         .map(([timeMs]) => timeMs)
         .filter((timeMs) => timeMs >= fromMs && timeMs <= untilMs);
       const distances = [...times, untilMs].map((timeMs, i) => timeMs - (times[i - 1] ?? fromMs));
-      assert.ok(Math.max(...distances) <= 2 * intervalMs, `${selector} has a hole: ${distances}`);
+      const isMissed = (i: number): boolean =>
+        /^(up|federated)/.test(selector) &&
+        (times[i] ?? 0) > down.fromMs &&
+        (times[i - 1] ?? fromMs) < down.toMs;
+      assert.ok(
+        distances.every((ms, i) => ms <= 2 * intervalMs || isMissed(i)),
+        `${selector} has a hole: ${distances}`,
+      );
       if (selector.startsWith('up'))
         assert.ok(
           Math.min(...distances.slice(1, -1).slice(0, 8)) > intervalMs / 4,
