@@ -1,17 +1,25 @@
 /** Access to the release `kps` in the namespace `monitoring`, from the Kubernetes node. */
 import { execFile } from 'node:child_process';
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { isDeepStrictEqual, parseArgs, promisify } from 'node:util';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 
-export const prometheusName = 'kps-kube-prometheus-stack-prometheus';
+export const options: { replicas?: string; shards: string } = parseArgs({
+  options: { replicas: { type: 'string' }, shards: { type: 'string', default: '1' } },
+  allowPositionals: true,
+}).values;
+
+/** With the chart's default names, a label of a second shard's pods is too long for Kubernetes. */
+export const hasShortNames: boolean = options.shards !== '1';
+export const prometheusName: string = `kps-kube-prometheus-stack${hasShortNames ? '' : '-prometheus'}`;
 export const statefulSet: string = `prometheus-${prometheusName}`;
 /** The `routePrefix` of the team whose release is installed. */
 export const served = { prefix: '' };
 export const serviceUrl = (): string =>
-  `http://${prometheusName}.monitoring.svc.cluster.local:9090${served.prefix}`;
+  `http://kps-kube-prometheus-stack-prometheus.monitoring.svc.cluster.local:9090${served.prefix}`;
 export const alertmanagerUrl =
   'http://kps-kube-prometheus-stack-alertmanager.monitoring.svc.cluster.local:9093';
-const waitMs = 360_000;
+/** A rollout replaces four pods in turn. */
+const waitMs = 600_000;
 
 async function run(program: string, words: readonly string[], input?: object | string): Promise<string> {
   const running = promisify(execFile)(program, ['-n', 'monitoring', ...words], {

@@ -1,7 +1,6 @@
 /** Follows docs/switch/kube-prometheus-stack.md against the real operator; run.ts runs this on the Kubernetes node. */
 import assert from 'node:assert/strict';
 import { setTimeout } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { until } from '../../../../src/lib/base/testing/until.ts';
 import type { ClusterOverview } from '../../../../src/server/api/index.ts';
 import { Clients } from './clients.ts';
@@ -14,6 +13,7 @@ import {
   helm,
   kubectl,
   kubectlWith,
+  options,
   podUrl,
   request,
   samplesOf,
@@ -24,10 +24,6 @@ import {
 } from './stack.ts';
 import { intervalSeconds, type Setup, Team } from './team.ts';
 
-const { values: options } = parseArgs({
-  options: { replicas: { type: 'string' }, shards: { type: 'string', default: '1' } },
-  allowPositionals: true,
-});
 const intervals = (count: number) => setTimeout(count * intervalSeconds * 1000);
 
 interface Scene {

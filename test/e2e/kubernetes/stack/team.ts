@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer, json } from 'node:stream/consumers';
 import { uncompressSync } from 'snappy';
 import type { Received } from '../../../harness/api.ts';
+import { hasShortNames } from './stack.ts';
 
 export const intervalSeconds = 10;
 
@@ -103,6 +104,7 @@ export class Team {
     return {
       ...Object.fromEntries(absent.map((name) => [name, off])),
       grafana: off,
+      cleanPrometheusOperatorObjectNames: hasShortNames,
       prometheusOperator: { admissionWebhooks: off, tls: off },
       additionalPrometheusRules: [{ name: 'shop', groups: [{ name: 'shop', rules }] }],
       extraManifests: this.setup.replicas === 1 ? { token } : [token],
