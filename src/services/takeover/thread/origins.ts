@@ -71,12 +71,15 @@ export function originsIn(
     // The newest scrape may have been stored after `up` was read.
     const isExcused = (ms: number, i: number) =>
       isStaleAt(series, i) || (i === times.length - 1 && ms >= heldFromMs);
-    const isFrom = (ups: Float64Array[], goneMs = Infinity): boolean =>
-      times.every((ms, i) => ms > goneMs || ups.some((up) => has(up, ms)) || isExcused(ms, i));
+    const isFrom = (ups: Float64Array[], isAsked = (_: number) => true): boolean =>
+      times.every((ms, i) => !isAsked(ms) || ups.some((up) => has(up, ms)) || isExcused(ms, i));
     const [target, family] = [targetOf(series), name.replace(/_(bucket|count|sum|total)$/, '')];
-    const endMs = target?.isTheirs ? takenOverMs : Infinity;
-    if (target && (families?.has(name) || families?.has(family) || isFrom(target.ups, target.goneMs)))
-      return { ...scrapes, isProduced: (ms) => ms <= (target.goneMs ?? ms), beganMs, endMs };
+    const isDescribed = families?.has(name) || families?.has(family);
+    // A series may have been backfilled or pushed before its target's first scrape, or after its last.
+    const fromMs = isDescribed || !target?.ups[0] ? 0 : Math.min(...target.ups.map((up) => up[0] ?? 0));
+    const isProduced = (ms: number): boolean => ms >= fromMs && ms <= (target?.goneMs ?? ms);
+    if (target && (isDescribed || isFrom(target.ups, isProduced)))
+      return { ...scrapes, isProduced, beganMs, endMs: target.isTheirs ? takenOverMs : Infinity };
     const others = byJob.get(job) ?? byJob.get(null)?.filter((up) => has(up, times[0] as number)) ?? [];
     if (others.length > 0 && isFrom(others))
       return { ...scrapes, isProduced: () => true, beganMs, endMs: takenOverMs };

@@ -115,6 +115,11 @@ test('pushed samples are imported whole, whatever their labels, also if a sender
   assert.deepEqual(moved, [870_000, 900_000], 'an agent has taken the place of the target');
 });
 
+test('a series that was backfilled before its target was first scraped still ends', () => {
+  const [backfilled, ups] = [every(30_000, 7, 90_007), every(30_000, 120_000, 300_000)];
+  assert.deepEqual(imported([...backfilled, ...ups], [130_000], { ups }), [...backfilled, 120_000]);
+});
+
 test('scrapes are recognized behind honor_labels, and with timestamps of their own', () => {
   const [theirs, ours] = [every(30_000, 0, 900_000), every(30_000, 45_000, 900_000)];
   const honored = { labels: { job: 'batch', instance: '' }, writers: [{ ...target, jobs: ['batch'] }] };
