@@ -196,10 +196,12 @@ export class Switch {
         distances.every((ms, i) => ms <= 2 * intervalMs || isMissed(i)),
         `${selector} has a hole: ${distances}`,
       );
+      // The step from Prometheus' last scrape to the cluster's first has any length. Interleaved scrapes give further short steps.
+      const first = distances.slice(1, -1).slice(0, 8);
       if (selector.startsWith('up'))
         assert.ok(
-          Math.min(...distances.slice(1, -1).slice(0, 8)) > intervalMs / 4,
-          `the first scrape is doubled: ${distances}`,
+          first.filter((ms) => ms <= intervalMs / 4).length <= 1,
+          `the first scrapes are doubled: ${distances}`,
         );
       assert.ok(times.length <= (untilMs - fromMs) / intervalMs + 2, `${selector} is doubled: ${distances}`);
     }
