@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { until } from '../../../src/lib/base/testing/until.ts';
+import { skipWithoutPeers, startReal } from '../../compatibility/peers/programs.ts';
 import { query } from '../../harness/api.ts';
 import { Child } from '../../harness/child.ts';
 import { currentProgram } from '../../harness/node.ts';
@@ -70,6 +71,22 @@ test('without a secret, the cluster ports stay off the network and respect the a
     await allowed.waitFor('it listens on all addresses', listensOnAllAddresses);
     await allowed.kill();
   }
+});
+
+test('a node without cluster flags takes over without the admin flag', {
+  skip: skipWithoutPeers,
+}, async (context) => {
+  const nodes = new TestNodes(context);
+  const server = await startReal(context, 'prometheus', 9089, [
+    `--config.file=${nodes.file('prometheus.yml', '{}')}`,
+    `--storage.tsdb.path=${nodes.directory}/prometheus`,
+    '--web.enable-remote-write-receiver',
+  ]);
+  assert.equal(await write(server.url, new Ledger().next('sender', Date.now() - 60_000).batch), 204);
+  const flags = [`--take-over=${server.url}`];
+  const single = await nodes.start({ name: 'single', omit: ['cluster.listen-address'], flags });
+  await single.waitFor('the takeover', async () => (await single.get('/-/in-sync')).ok);
+  assert.equal((await query(single.url, 'ledger')).data.result.length, 12);
 });
 
 test('a taken port names its flag, but a node that notifies nobody starts without port 9093', async (context) => {
