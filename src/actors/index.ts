@@ -7,6 +7,7 @@ export { LocalWorkers } from './control/local_workers.ts';
 export { type CreateDiscovery, DiscoveryManager } from './discovery/discovery_manager.ts';
 export { withLastTargets } from './discovery/last_targets.ts';
 export { PeerLists } from './discovery/peer_lists.ts';
+export { PeerTargets } from './discovery/peer_targets.ts';
 export { SharedDiscoveries } from './discovery/shared_discovery.ts';
 export { TargetAssigner } from './discovery/target_assigner.ts';
 export { findTargetCall } from './discovery/target_names.ts';

@@ -33,7 +33,7 @@ export { deletionKey, deletionNumber, lastDeletionNumber } from './control/delet
 export { changeGaps, gapsIn } from './control/gap_entries.ts';
 export { noOwnSamplesMs } from './control/handoff_starts.ts';
 export { maintenanceKey, setMaintenance } from './control/maintenance.ts';
-export { castsVote, majorityVote } from './control/majority.ts';
+export { castsVote } from './control/majority.ts';
 export type { ControlMember, SettableStatus } from './control/members.ts';
 export { adoptedMs } from './control/placement_rules.ts';
 export { type LogReport, mostCompleteLog, type RecoveryPlan } from './control/recovery_plan.ts';

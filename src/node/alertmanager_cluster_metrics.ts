@@ -1,6 +1,7 @@
 /** The metrics by which Alertmanager's mixin judges a cluster. Every node counts as one Alertmanager. */
 import type { ClusterParts } from '../cluster/index.ts';
 import { Gauge, type Registry } from '../lib/base/index.ts';
+import { comparedSummary } from './config/config_comparison.ts';
 import type { LoadedConfig } from './config/load_config.ts';
 
 /** As in Alertmanager, the hash has 48 bits, which a float holds exactly. */
@@ -9,7 +10,7 @@ const hashDigits = 12;
 export function registerAlertmanagerClusterMetrics(
   registry: Registry,
   { members }: ClusterParts<'members'>,
-  config: () => Pick<LoadedConfig, 'summary'>,
+  config: () => Pick<LoadedConfig, 'summary' | 'fullSummary'>,
 ): void {
   const gauge = (name: string, help: string, read: () => number): void => {
     new Gauge({
@@ -25,7 +26,9 @@ export function registerAlertmanagerClusterMetrics(
     'alertmanager_config_hash',
     'Hash of alertmanager.yml without its secrets; 0 without that file.',
     () => {
-      const part = config().summary.find(([kind, name]) => kind === 'files' && name === 'alertmanager.yml');
+      const part = comparedSummary(config(), members).find(
+        ([kind, name]) => kind === 'files' && name === 'alertmanager.yml',
+      );
       return part === undefined ? 0 : Number.parseInt(part[2].slice(0, hashDigits), 16);
     },
   );

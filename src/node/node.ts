@@ -5,7 +5,7 @@
  */
 
 import { cgroupCores } from '../../bin/cgroup_limits.mjs';
-import { type ClusterNode, startCluster } from '../cluster/index.ts';
+import { type ClusterNode, type ClusterOptions, startCluster } from '../cluster/index.ts';
 import {
   type Clock,
   type Logger,
@@ -17,6 +17,7 @@ import {
   type Timer,
 } from '../lib/base/index.ts';
 import { DiskFileTree } from '../lib/disk/index.ts';
+import { secretsOf } from '../lib/rpc/index.ts';
 import type { ThreadGroup } from '../lib/runtime/index.ts';
 import { DashboardCatalog, WebSettings } from '../server/web/index.ts';
 import { systemMachine } from '../services/capacity/index.ts';
@@ -35,15 +36,17 @@ import { MoveBudget } from '../storage/replication/index.ts';
 import { registerAlertmanagerClusterMetrics } from './alertmanager_cluster_metrics.ts';
 import { Notifications, notificationTexts } from './backends/notifications.ts';
 import { takeoverAccess } from './backends/takeover_access.ts';
-import { ConfigAgreement } from './config/config_agreement.ts';
+import { ConfigComparison } from './config/config_comparison.ts';
 import { diskFiles } from './config/config_files.ts';
 import { ConfigReloader } from './config/config_reloader.ts';
-import { ConfigSource } from './config/config_source.ts';
+import { ConfigSource, type ReloadOptions } from './config/config_source.ts';
 import { reportIneffectiveSettings } from './config/ineffective_settings.ts';
 import type { LoadedConfig } from './config/load_config.ts';
+import { checkChangedJobs, checkLogFiles } from './config/local_files.ts';
 import type { OperatorResources } from './config/operator_resources.ts';
-import { digestKey, privateSummary } from './config/private_config.ts';
 import { withoutReplicaLabel } from './config/replica_label.ts';
+import { secretOfUser } from './config/shared/copy_exchange.ts';
+import { diskStateFile } from './config/shared/kept_state.ts';
 import { autoReloads, featuresWithoutEffect } from './flags/features.ts';
 import type { ParsedNodeFlags } from './flags/flags.ts';
 import { type ConfigStatus, createRegistry } from './own_metrics.ts';
@@ -54,6 +57,7 @@ import { version } from './version.ts';
 import { type NodeAccess, wireAccess } from './wiring/access.ts';
 import { watchCertificates } from './wiring/certificates.ts';
 import { clusterOptions } from './wiring/cluster_options.ts';
+import { type ConfigServices, wireConfig } from './wiring/config.ts';
 import { createContext, type NodeContext } from './wiring/context.ts';
 import { HttpServer } from './wiring/http.ts';
 import { type NodeServices, startServices } from './wiring/services.ts';
@@ -92,7 +96,10 @@ export class TorchringNode {
   #threads: ThreadGroup<WorkerData> | undefined;
   #cluster: ClusterNode | undefined;
   #services: NodeServices | undefined;
-  #agreement: ConfigAgreement | undefined;
+  #shared: ConfigServices | undefined;
+  #comparison: ConfigComparison | undefined;
+  /** The default interval with which the dashboards were read. Undefined if they are to be read again. */
+  #dashboardIntervalMs: number | undefined;
   #usage: UsageHistory | undefined;
   #operator: OperatorResources | undefined;
   #peers: PodPeers | undefined;
@@ -105,9 +112,7 @@ export class TorchringNode {
   private constructor(flags: ParsedNodeFlags, deps: NodeDeps, source: ConfigSource, initial: LoadedConfig) {
     const { clock, random, log } = deps;
     this.#logLevel = deps.logLevel;
-    const applyLogLevel = ({ prometheus }: LoadedConfig): void =>
-      setLogLevel(deps.logLevel, prometheus.runtimeLogLevel ?? flags.logLevel);
-    applyLogLevel(initial);
+    setLogLevel(deps.logLevel, initial.prometheus.runtimeLogLevel ?? flags.logLevel);
     this.#web = new WebSettings(flags.webConfigFile, log);
     const configStatus = (): ConfigStatus => this.#reloader.status;
     const registry = createRegistry(configStatus, () => this.isReady);
@@ -117,11 +122,7 @@ export class TorchringNode {
     this.#stores = new NodeStores(this.#context);
     this.#reloader = new ConfigReloader({
       source,
-      apply: async (config) => {
-        await (this.#operator?.applyFiles(config) ?? this.#apply(config));
-        applyLogLevel(config);
-        this.#dashboards.reload(config.prometheus.global.scrapeIntervalMs);
-      },
+      offer: (own, options) => this.#offer(own, options),
       onReload: (isGood) => {
         if (isGood) this.#notifications.remove(notificationTexts.reloadFailed);
         else this.#notifications.add(notificationTexts.reloadFailed);
@@ -152,8 +153,8 @@ export class TorchringNode {
         if (this.#services === undefined) return 'the cluster';
         return this.#services.takeover?.pendingSync() ?? inSync.pending(this.#services.cluster);
       },
-      reload: () => this.reload(),
-      reloadCluster: async () => started({ services: () => this.#agreement }).reloadAll(),
+      reload: (only) => this.reload(only),
+      reloadCluster: async () => started({ services: () => this.#shared }).reloads.reloadAll(),
       quit: () => this.#onQuit(),
     };
     this.#access = wireAccess(this.#context, this.#web, { cluster: () => this.#cluster, config });
@@ -180,7 +181,7 @@ export class TorchringNode {
     }
     const node = new TorchringNode(flags, deps, source, config);
     try {
-      await node.#start(config, deps.workers);
+      await node.#start(source, config, deps.workers);
     } catch (error) {
       await node.stop();
       throw error;
@@ -202,7 +203,7 @@ export class TorchringNode {
     );
   }
 
-  async #start(config: LoadedConfig, early: EarlyWorkers): Promise<void> {
+  async #start(source: ConfigSource, config: LoadedConfig, early: EarlyWorkers): Promise<void> {
     const { flags, settings, clock, random, log, registry } = this.#context;
     for (const feature of featuresWithoutEffect(flags.enableFeatures)) {
       log.warn({ feature }, 'This feature flag has no effect');
@@ -249,31 +250,65 @@ export class TorchringNode {
       takeover,
     );
     this.#stores.watch(this.#services);
-    const { applier, calls, capacity, discovery } = this.#services;
+    const { calls, capacity } = this.#services;
     const usage = new UsageHistory(this.#context, flags.storagePath);
     this.#usage = usage;
     calls.handle(usageCall, () => usage.report(settings.nodeId, capacity.diskSecondsUntilFull));
     calls.handle(metricUseCall, () => this.#useCounts.report());
-    const own = { config: () => applier.config ?? config, reload: () => this.reload() };
-    const secrets = { files: diskFiles, key: digestKey(options) };
-    const summarize = (): ReturnType<typeof privateSummary> =>
-      privateSummary({ ...secrets, config: own.config(), fileTargets: discovery.foundBy('file') });
-    this.#agreement = new ConfigAgreement({
-      ...this.#context,
-      cluster,
-      calls,
-      ...own,
-      privateSummary: summarize,
-    });
-    registerAlertmanagerClusterMetrics(this.#context.registry, cluster, own.config);
-    this.#operator?.share(this.#services.peerLists);
-    await this.#reloader.start(config);
+    await this.#startConfig(source, config, options, this.#services);
     if (autoReloads(flags)) this.#reloader.watch(flags.configAutoReloadIntervalMs);
     if (flags.kubernetesStatefulSet !== '') await this.#followStatefulSet(cluster);
     this.#notifications.remove(notificationTexts.starting);
     this.#stalls = new StallWatch(clock);
     this.#spreader = new TargetSpreader({ ...this.#context, cluster, calls });
     log.info({ node: settings.nodeId, version }, 'Node started');
+  }
+
+  async #startConfig(
+    source: ConfigSource,
+    own: LoadedConfig,
+    options: ClusterOptions,
+    services: NodeServices,
+  ): Promise<void> {
+    const { cluster, calls, applier } = services;
+    const shared = await wireConfig(this.#context, services, {
+      own,
+      source,
+      reloader: this.#reloader,
+      stateFile: diskStateFile(this.#context.settings.dataPath),
+      isWitness: options.role === 'witness',
+      digestKey: `${options.clusterName}\n${options.secret}`,
+      secrets: async () => (options.isLoopbackOnly ? [await secretOfUser()] : secretsOf(options)),
+      apply: (config) => this.#applyFiles(config),
+    });
+    this.#shared = shared;
+    const config = (): LoadedConfig => applier.config ?? own;
+    const hasOtherFiles = (): boolean =>
+      shared.config.problems().some(({ code }) => code === 'config_mismatch');
+    this.#comparison = new ConfigComparison({ ...this.#context, cluster, calls, config, hasOtherFiles });
+    registerAlertmanagerClusterMetrics(this.#context.registry, cluster, config);
+    this.#operator?.share(services.peerLists);
+    await this.#reloader.start(own, () => checkLogFiles(own.prometheus).then(() => shared.config.start()));
+  }
+
+  async #offer(own: LoadedConfig, { only }: ReloadOptions): Promise<void> {
+    const { config } = started({ services: () => this.#shared });
+    if (only === undefined) {
+      await checkLogFiles(own.prometheus);
+      await checkChangedJobs(own.prometheus, config.own.prometheus);
+      this.#dashboardIntervalMs = undefined;
+    }
+    await config.offer(own);
+  }
+
+  async #applyFiles(config: LoadedConfig): Promise<void> {
+    const { runtimeLogLevel, global } = config.prometheus;
+    await (this.#operator?.applyFiles(config) ?? this.#apply(config));
+    this.#reloader.noteApplied(config);
+    setLogLevel(this.#logLevel, runtimeLogLevel ?? this.#context.flags.logLevel);
+    if (this.#dashboardIntervalMs !== global.scrapeIntervalMs)
+      this.#dashboards.reload(global.scrapeIntervalMs);
+    this.#dashboardIntervalMs = global.scrapeIntervalMs;
   }
 
   async #startOperator(): Promise<void> {
@@ -307,13 +342,14 @@ export class TorchringNode {
 
   async #apply(config: LoadedConfig): Promise<void> {
     await this.#services?.applier.apply(config);
-    this.#cluster?.members.announce({ configHash: config.hash });
+    this.#comparison?.plan();
     void this.#certificates.check();
   }
 
-  /** Reloads the configuration. If it is invalid, this rejects and the old one stays in force. */
-  reload(): Promise<void> {
-    return this.#reloader.reload();
+  /** Makes all nodes read their files. Rejects if this node's are invalid, and resolves with what is left to do. */
+  async reload(only?: ReloadOptions['only']): Promise<string> {
+    await this.#reloader.started;
+    return started({ services: () => this.#shared }).reloads.reload(only);
   }
 
   /** The same for SIGHUP, whose sender is unknown. A failure is logged. */
@@ -352,9 +388,9 @@ export class TorchringNode {
     this.#stalls?.stop();
     this.#certificates.stop();
     this.#spreader?.stop();
-    this.#agreement?.stop();
+    this.#comparison?.stop();
     this.#usage?.stop();
-    await Promise.all([this.#stores.stop(), this.#http.close()]);
+    await Promise.all([this.#stores.stop(), this.#http.close(), this.#shared?.config.stop()]);
     await this.#useCounts.save();
     await this.#operator?.stop();
     await this.#services?.stop();

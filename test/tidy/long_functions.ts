@@ -7,7 +7,6 @@ export const longFunctions: Readonly<Record<string, number>> = {
   'src/alerts/rules/metrics.ts createRuleMetrics': 75,
   'src/cluster/control/commands.ts writeBody': 73,
   'src/collect/scrape/metrics.ts createScrapeMetrics': 85,
-  'src/node/node.ts #start': 73,
   'src/node/routes/cluster.ts clusterRoutes': 73,
   'src/node/wiring/alerting.ts wireAlerting': 82,
   'src/node/worker/start_worker.ts startWorker': 115,

@@ -28,7 +28,6 @@ export type CreateDiscovery = typeof createDiscovery;
 
 /** A running discovery section. */
 interface Provider {
-  readonly mechanism: string;
   readonly actor: ActorRef<DiscoveryMessage>;
   /** Undefined until the first result. */
   groups: readonly GroupMessage[] | undefined;
@@ -89,20 +88,6 @@ export class DiscoveryManager {
     this.#stopUnused();
   }
 
-  /** By job, the groups that a mechanism has found. */
-  foundBy(mechanism: string): Map<string, readonly GroupMessage[]> {
-    const found = new Map<string, readonly GroupMessage[]>();
-    for (const [jobName, { providers }] of this.#jobs) {
-      const own = [...providers.values()].filter((provider) => provider.mechanism === mechanism);
-      if (own.length > 0)
-        found.set(
-          jobName,
-          own.flatMap(({ groups }) => groups ?? []),
-        );
-    }
-    return found;
-  }
-
   #setJob(jobName: string, providers: ReadonlyMap<string, Provider>, known: RunningJob | undefined): void {
     if (known !== undefined && sameKeys(known.providers, providers)) {
       this.#jobs.set(jobName, known);
@@ -136,7 +121,6 @@ export class DiscoveryManager {
     const onGroups = (found: readonly TargetGroup[]): Promise<void> => this.#found(text, found);
     const props = discoveryProps({ discovery, onGroups });
     const provider: Provider = {
-      mechanism: section.mechanism,
       actor: this.#system.spawn(props, `discovery-${this.#listener.name}-${++this.#started}`),
       groups: undefined,
       found: undefined,

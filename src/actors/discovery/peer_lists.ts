@@ -67,13 +67,14 @@ export class PeerLists {
       const nodes = goesOn() ? [...peers()] : [];
       while (nodes.length > 0 && goesOn()) {
         const [node = ''] = nodes.splice(random.below(nodes.length), 1);
-        const list = await this.#fetchFrom(node, key, goesOn).catch(() => undefined);
+        const list = await this.fetchFrom(node, key, goesOn).catch(() => undefined);
         if (list !== undefined && goesOn()) take(list as T[]);
       }
     }
   }
 
-  async #fetchFrom(nodeId: string, key: string, goesOn: () => boolean): Promise<unknown[] | undefined> {
+  /** Undefined if the node does not have the list. Rejects if it does not respond. */
+  async fetchFrom(nodeId: string, key: string, goesOn: () => boolean): Promise<unknown[] | undefined> {
     const list: unknown[] = [];
     for (let transfer = 0; goesOn();) {
       const page = await this.#deps.calls.node(nodeId, pageCall, { key, transfer, offset: list.length });

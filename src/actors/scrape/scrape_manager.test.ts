@@ -334,34 +334,13 @@ test('the targets of a removed job stop, and its client is closed', async () => 
   assert.match(world.leases.at(-1) ?? '', /^close/);
 });
 
-test('a reload that a job refuses changes nothing and leaves no client open', async () => {
+test('a reload with a job whose files this node lacks still changes the other jobs', async () => {
   const world = await new World().begin('t:1');
-  const other = scrapeConfig({ jobName: 'other' });
-  let made = 0;
-  const configs = [
-    { ...config, sampleLimit: 7 },
-    Object.defineProperty({ ...other }, 'httpClientConfig', {
-      get: () => {
-        made++;
-        world.failClient = true;
-        return other.httpClientConfig;
-      },
-    }) as typeof other,
-  ];
-  await assert.rejects(
-    world.scheduler.runUntilSettled(
-      world.manager.configure({ configs, settleMs: 0, evaluationIntervalMs: 60_000 }),
-    ),
-    ScrapeError,
-  );
-  assert.equal(made > 0, true);
-  assert.equal(world.clients, 2);
-  assert.equal(world.closed, 1);
+  world.failClient = true;
+  await world.configure(scrapeConfig({ jobName: 'other' }), { ...config, metricsPath: '/changed' });
   world.failClient = false;
-  await world.run(intervalMs);
-  assert.equal(world.scrapes.length, 1);
-  await world.configure(config);
-  assert.equal(world.clients, 2, 'the old pool still stands');
+  await world.run(2 * intervalMs);
+  assert.match(world.scrapes.at(-1) ?? '', /\/changed$/);
 });
 
 test('a node starts without the files of a job, whose targets are scraped when they are there', async () => {

@@ -135,7 +135,6 @@ export class ScrapeManager {
   readonly #isDemoted = (): boolean => this.#view.isDemoted(this.#view.self);
   readonly #isStored = (labels: Labels): boolean =>
     this.#hosted.store(placementShard(labels, this.#view.table.shards.length))?.hasSeries(labels) === true;
-  #isConfigured = false;
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
   #sampleAgeMsMax = lagMaxMs;
@@ -163,9 +162,8 @@ export class ScrapeManager {
   }
 
   /**
-   * Applies a new set of jobs, one set at a time; unchanged jobs keep running. Rejects and changes nothing if
-   * a job's client cannot be created. The first set is applied even then, since there is no older one to
-   * keep: that job's scrapes fail until its files exist.
+   * Applies a new set of jobs, one set at a time; unchanged jobs keep running. If this node lacks a job's TLS files,
+   * that job's scrapes fail until they exist.
    */
   configure(settings: Omit<ScrapeSettings, 'storage'> & Partial<ScrapeSettings>): Promise<void> {
     this.#sampleAgeMsMax = Math.max(lagMaxMs, settings.storage?.outOfOrderWindowMs ?? 0);
@@ -192,7 +190,6 @@ export class ScrapeManager {
       for (const pool of created.values()) this.#closeClient(pool);
       throw error;
     }
-    this.#isConfigured = true;
     this.#deps.staleness.isConfigPartial = isPartial;
     this.#sync = undefined;
     this.#replacePools(configs, created);
@@ -210,23 +207,21 @@ export class ScrapeManager {
       return new ScrapePool(config, await createClient(...client), admission);
     } catch (error) {
       (isReload ? poolReloadsFailed : poolsFailed).inc();
-      if (this.#isConfigured) throw error;
       log.error({ job: config.jobName, err: errorText(error) }, 'Cannot scrape the targets of this job yet');
       return new ScrapePool(config, await createClient(...client, true), admission);
     }
   }
 
-  /** The logs of failed scrapes that the jobs name, each once. Rejects when one can't be opened. */
+  /** The logs of failed scrapes that the jobs name, each once, without those that cannot be opened. */
   async #openLogs(configs: readonly ScrapeConfig[]): Promise<ReadonlyMap<string, FailureLog>> {
     const { clock, log } = this.#deps;
     const logs = new Map<string, FailureLog>();
-    try {
-      for (const { scrapeFailureLogFile: path } of configs) {
-        if (path !== '' && !logs.has(path)) logs.set(path, await FailureLog.open(path, clock, log));
+    for (const path of new Set(configs.map(({ scrapeFailureLogFile }) => scrapeFailureLogFile))) {
+      try {
+        if (path !== '') logs.set(path, await FailureLog.open(path, clock, log));
+      } catch (error) {
+        log.error({ path, err: errorText(error) }, 'Failed to open the scrape failure log');
       }
-    } catch (error) {
-      this.#closeLogs(logs);
-      throw error;
     }
     return logs;
   }

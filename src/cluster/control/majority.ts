@@ -1,6 +1,6 @@
 /**
- * How members agree on a setting that each reads from its own files, such as placement rules or the policy. Each commits
- * a vote, and the value of more than half is in force. A node with an old file thus changes nothing, even as the leader.
+ * How the placement rules of the nodes' configuration get into the shard table. Each node reports those that it runs, and
+ * the value of more than half is in force. A node that is behind thus changes nothing, even as the leader.
  */
 import type { ControlMember } from './members.ts';
 

@@ -16,4 +16,4 @@ export { createDiscoveryMetrics, type DiscoveryMetrics } from './metrics.ts';
 export { ProviderTrials } from './provider_trials.ts';
 export type { DiscoveryDeps } from './refresh.ts';
 export { createDiscovery, discoveryScope, supportedMechanisms, unsupportedMechanisms } from './registry.ts';
-export type { Discovery, Publish, TargetGroup } from './target_group.ts';
+export { type Discovery, type Publish, type TargetGroup, unreadGroup } from './target_group.ts';

@@ -27,9 +27,10 @@ export async function createDirectory(path: string): Promise<void> {
 export async function replaceFile(
   path: string,
   contents: string | Uint8Array | AsyncIterable<string>,
+  mode?: number,
 ): Promise<void> {
   await createDirectory(dirname(path));
-  await writeFile(`${path}.new`, contents, { flush: true });
+  await writeFile(`${path}.new`, contents, { flush: true, mode });
   await rename(`${path}.new`, path);
   await syncDirectory(dirname(path));
 }

@@ -48,7 +48,7 @@ export interface AlertmanagerBackendDeps {
   readonly clusterName: string;
   readonly clock: Clock;
   readonly startedAtMs: number;
-  readonly reload: () => Promise<void>;
+  readonly reload: () => Promise<string>;
 }
 
 /** Long enough for an election. */
@@ -183,7 +183,7 @@ export class NodeAlertmanagerBackend implements AlertmanagerBackend {
     await this.#parts.silences.expire(id);
   }
 
-  reload(): Promise<void> {
+  reload(): Promise<string> {
     return this.#deps.reload();
   }
 }

@@ -65,7 +65,7 @@ function alertmanager(store: SilenceStore, clock: Clock): NodeAlertmanagerBacken
     clusterName: 'c',
     clock,
     startedAtMs: 0,
-    reload: async () => undefined,
+    reload: async () => '',
   };
   return new NodeAlertmanagerBackend(deps);
 }

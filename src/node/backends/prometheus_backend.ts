@@ -355,7 +355,7 @@ export class NodeBackend implements PrometheusBackend {
     return this.#node.isReady();
   }
 
-  reload(): Promise<void> {
+  reload(): Promise<string> {
     return this.#node.reload();
   }
 

@@ -66,7 +66,7 @@ class World {
           },
         },
       }),
-      policy: { configure: () => undefined },
+      seriesLimits: { configure: () => undefined },
       owners: { configure: () => undefined },
       agreement: { configure: () => undefined },
       awaitsDeletions: () => this.awaitsDeletions,

@@ -14,7 +14,7 @@ import {
   type TeamRouting,
   type WorkerMessage,
 } from '../../actors/index.ts';
-import { type ClusterParts, emptyTable } from '../../cluster/index.ts';
+import { type ClusterParts, emptyTable, type ShardTable } from '../../cluster/index.ts';
 import { withScrapeFeatures } from '../../collect/scrape/settings.ts';
 import { type Clock, errorText, type Logger, type Timer } from '../../lib/base/index.ts';
 import { callThread } from '../../lib/calls/index.ts';
@@ -24,7 +24,7 @@ import type { Tracing } from '../../lib/tracing/index.ts';
 import { readRights, ruleOwners } from '../../server/access/index.ts';
 import type { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
 import type { GapKeeper } from '../../services/gaps/index.ts';
-import type { PolicyAgreement } from '../../services/limits/index.ts';
+import type { SeriesLimitRounds } from '../../services/limits/index.ts';
 import type { Takeover } from '../../services/takeover/index.ts';
 import type { QueryLog } from '../../services/usage/index.ts';
 import type { Owners } from '../../storage/documents/index.ts';
@@ -55,7 +55,7 @@ function settleMsOf({ scrapeConfigs, global }: LoadedConfig['prometheus'], lookb
 
 interface Parts {
   readonly cluster: KnownCluster & ClusterParts<'events' | 'pendingGaps' | 'placement' | 'shards'>;
-  readonly policy: Pick<PolicyAgreement, 'configure'>;
+  readonly seriesLimits: Pick<SeriesLimitRounds, 'configure'>;
   readonly agreement: Pick<SettingsAgreement, 'configure'>;
   readonly bucketState?: () => BucketState;
   /** Workers get no shard table while this node and the Raft group disagree on the deletions. */
@@ -109,6 +109,8 @@ export class ConfigApplier {
   readonly #retries = new Set<Timer>();
   #unsubscribe: (() => void) | undefined;
   #hasSentTable = false;
+  #isHeld = (): boolean => false;
+  #wasHeld = false;
   #takeover: Pick<Takeover, 'isWaiting' | 'active'> = { isWaiting: false, active: undefined };
 
   constructor(parts: Parts, flags: Flags) {
@@ -126,10 +128,21 @@ export class ConfigApplier {
     return this.#config !== undefined && this.#hasSentTable;
   }
 
-  /**
-   * Applies one configuration at a time. Rejects if a worker refuses its part, such as an unreadable certificate; the
-   * old configuration then stays in force everywhere.
-   */
+  /** Scrapes, rules and workers get no shard table while `isHeld`. Call before the first configuration. */
+  holdWhile(isHeld: () => boolean): void {
+    this.#isHeld = () => {
+      const result = isHeld();
+      this.#wasHeld ||= result;
+      return result;
+    };
+  }
+
+  /** Call when the hold has ended. */
+  release(): void {
+    if (this.#wasHeld) this.#followTable();
+  }
+
+  /** Applies one configuration at a time. Rejects if a worker fails to take its part; the old one then stays on all. */
   apply(config: LoadedConfig): Promise<void> {
     const done = this.#applying.then(() => this.#apply(config));
     // The caller gets the failure, which must not block the next configuration.
@@ -152,7 +165,13 @@ export class ConfigApplier {
 
   async #apply(config: LoadedConfig): Promise<void> {
     const { workers, discovery, teamRouting, queryLog } = this.#parts;
-    const opened = await queryLog.open(config.prometheus.global.queryLogFile);
+    const opened = await queryLog.open(config.prometheus.global.queryLogFile).catch((error: unknown) => {
+      this.#parts.log.error(
+        { err: errorText(error) },
+        'Failed to open the query log; queries are not logged',
+      );
+      return undefined;
+    });
     const outcomes = await Promise.allSettled(
       workers.running.map((worker) => this.#configure(worker, config)),
     );
@@ -173,7 +192,7 @@ export class ConfigApplier {
     teamRouting.configure(config.alertmanager);
     this.#unsubscribe ??= this.#followCluster();
     this.#setPlacement(config);
-    this.#parts.policy.configure(config.policy);
+    this.#parts.seriesLimits.configure(config.policy.seriesLimits);
     this.#parts.agreement.configure(storageSettings(config.prometheus.storage, this.#flags).retentionMs);
     this.#bringInLine();
   }
@@ -294,24 +313,30 @@ export class ConfigApplier {
   }
 
   #followCluster(): () => void {
-    const { cluster, rules } = this.#parts;
-    return cluster.events.subscribe({
+    return this.#parts.cluster.events.subscribe({
       onEntries: (space) => {
         if (space === 'policy' || space === 'bucket') this.tellWorkers();
       },
-      onTable: (table) => {
-        rules.setTable(table);
-        this.tellWorkers();
-      },
+      onTable: () => this.#followTable(),
       onMembers: () => this.tellWorkers(),
       onFrozen: () => this.tellWorkers(),
     });
   }
 
+  #table(): ShardTable | undefined {
+    return this.#isHeld() ? undefined : this.#parts.cluster.shards.table();
+  }
+
+  #followTable(): void {
+    const table = this.#table();
+    if (table !== undefined) this.#parts.rules.setTable(table);
+    this.tellWorkers();
+  }
+
   /** Sends the shard table and the member list to the workers. */
   tellWorkers(): void {
     for (const worker of this.#parts.workers.running) this.#tellCluster(worker);
-    const table = this.#parts.cluster.shards.table();
+    const table = this.#table();
     if (table === undefined) return;
     this.#hasSentTable ||= !this.#parts.awaitsDeletions();
     this.#parts.targets.setTable(table);
@@ -319,7 +344,7 @@ export class ConfigApplier {
 
   #tellCluster(worker: ActorRef<WorkerMessage>): void {
     const { cluster, workers, awaitsDeletions, log } = this.#parts;
-    const known = awaitsDeletions() ? undefined : cluster.shards.table();
+    const known = awaitsDeletions() ? undefined : this.#table();
     if (known !== undefined) workers.noteTable(known);
     const deletions = this.#parts.deletions();
     const state = {

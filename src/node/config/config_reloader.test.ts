@@ -32,18 +32,21 @@ class World {
   );
   readonly reloader = new ConfigReloader({
     source: this.source,
-    apply: async (config: LoadedConfig) => {
-      if (this.refusal !== undefined) throw this.refusal;
-      this.applied.push(config.prometheus.scrapeConfigs.map(({ jobName }) => jobName).join(' '));
-    },
+    offer: (config) => this.apply(config),
     clock: this.clock,
     log: silentLogger,
   });
 
+  async apply(config: LoadedConfig): Promise<void> {
+    if (this.refusal !== undefined) throw this.refusal;
+    this.applied.push(config.prometheus.scrapeConfigs.map(({ jobName }) => jobName).join(' '));
+  }
+
   static async started(text: string): Promise<World> {
     const world = new World();
     world.files.set('/p.yml', text);
-    await world.reloader.start(await world.source.load());
+    const config = await world.source.load();
+    await world.reloader.start(config, () => world.apply(config));
     return world;
   }
 
@@ -92,7 +95,7 @@ test('a reload requested during the start waits until the start succeeds or fail
   const early = world.reloader.reload();
   await settle();
   assert.deepEqual(world.applied, []);
-  await world.reloader.start(config);
+  await world.reloader.start(config, () => world.apply(config));
   await early;
   assert.deepEqual(world.applied, ['a', 'a']);
 
@@ -181,6 +184,27 @@ test('a rule file that is named and has gone is reloaded only on request, unlike
   await assert.rejects(reload(), /named.yml has become empty or is gone/);
   await world.reloader.reload();
   await reload();
+});
+
+test('an emptied file is read without a request if the node that was asked has the same files', async () => {
+  const [asked, peer] = [await World.started(job('a')), await World.started(job('a'))];
+  for (const world of [asked, peer]) world.files.set('/p.yml', '');
+  await assert.rejects(
+    peer.reloader.reload({ isAutomatic: true, expectedHash: 'other' }),
+    /has become empty/,
+  );
+  await peer.reloader.reload({ isAutomatic: true, expectedHash: (await asked.source.load()).hash });
+  assert.deepEqual(peer.applied, ['a', '']);
+});
+
+test('a reload of alertmanager.yml neither reads prometheus.yml nor makes up for its failure', async () => {
+  const world = await World.started(job('a'));
+  world.files.set('/p.yml', job('b'));
+  await world.reloader.reload({ only: 'alertmanager' });
+  world.files.set('/p.yml', 'foo: 1');
+  await world.refused();
+  await world.reloader.reload({ only: 'alertmanager' });
+  assert.deepEqual([world.applied, world.reloader.status.isLastReloadGood], [['a', 'a', 'a'], false]);
 });
 
 test('external labels take the environment of the node', async () => {

@@ -1,7 +1,6 @@
 /**
- * Reloads the configuration on a signal or a request or, if enabled, when a file changes. A configuration that cannot
- * be read or applied changes nothing: the old one stays in force, and the log, the metrics and the caller get the
- * reason.
+ * Reads this node's files again on a signal or a request or, if enabled, when one changes. Files that are invalid change
+ * nothing: the node keeps its previous ones, and the log, the metrics and the caller get the reason.
  */
 import {
   type Clock,
@@ -17,7 +16,7 @@ import { ConfigError } from '../../lib/config/index.ts';
 import { quoteGo } from '../../lib/model/index.ts';
 import type { ConfigStatus } from '../own_metrics.ts';
 import { unsupportedDiscovery } from './config.ts';
-import type { ConfigSource } from './config_source.ts';
+import type { ConfigSource, ReloadOptions } from './config_source.ts';
 import type { LoadedConfig } from './load_config.ts';
 
 /** The minimum interval between checks of the files. */
@@ -33,8 +32,8 @@ const twoPaths: Problem = {
 
 interface Deps {
   readonly source: ConfigSource;
-  /** Rejects if a part of the node refuses the configuration. The old one then stays in force everywhere. */
-  readonly apply: (config: LoadedConfig) => Promise<void>;
+  /** Passes files on that the node has read again. Rejects if a part of the node refuses them. */
+  readonly offer: (own: LoadedConfig, options: ReloadOptions) => Promise<void>;
   /** Called with the outcome of each reload. */
   readonly onReload?: (isGood: boolean) => void;
   readonly clock: Clock;
@@ -43,14 +42,14 @@ interface Deps {
 
 export class ConfigReloader {
   readonly #deps: Deps;
-  #isLastReloadGood = false;
+  /** Undefined until the node has started. */
+  #own: LoadedConfig | undefined;
   #lastConfigMs = 0;
-  /** Why the last reload failed. */
-  #failure: string | undefined;
+  /** Why the last reload failed. A reload of alertmanager.yml alone does not make up for one of all files. */
+  readonly #failures = new Map<ReloadOptions['only'], string>();
   #pagesTwice = false;
   #unsupported: readonly Problem[] = [];
   #warnings: readonly string[] = [];
-  /** Settled once the first configuration is in force, or never will be. */
   readonly #started = Promise.withResolvers<void>();
   #reloading: Promise<void> = this.#started.promise;
   #timer: Timer | undefined;
@@ -61,7 +60,13 @@ export class ConfigReloader {
   }
 
   get status(): ConfigStatus {
-    return { isLastReloadGood: this.#isLastReloadGood, lastConfigMs: this.#lastConfigMs };
+    const isLastReloadGood = this.#own !== undefined && this.#failures.size === 0;
+    return { isLastReloadGood, lastConfigMs: this.#lastConfigMs };
+  }
+
+  /** Settles once the first configuration is in force, or never will be. */
+  get started(): Promise<void> {
+    return this.#started.promise;
   }
 
   /** The settings of the active configuration that have no effect. */
@@ -70,68 +75,72 @@ export class ConfigReloader {
   }
 
   problems(): Problem[] {
-    const message = `The last reload failed, so the node runs its previous configuration: ${this.#failure}`;
+    const [failure] = this.#failures.values();
+    const message = `The last reload failed, so the node runs its previous configuration: ${failure}`;
     const failed: Problem = { code: 'reload_failed', severity: 'warning', message };
     return [
-      ...(this.#failure === undefined ? [] : [failed]),
+      ...(failure === undefined ? [] : [failed]),
       ...(this.#pagesTwice ? [twoPaths] : []),
       ...this.#unsupported,
     ];
   }
 
-  /** Applies the first configuration. */
-  async start(config: LoadedConfig): Promise<void> {
-    await this.#apply(config);
+  /** `apply` puts the first configuration in force. */
+  async start(own: LoadedConfig, apply: () => Promise<void>): Promise<void> {
+    await this.#pass(own, apply);
     this.#started.resolve();
   }
 
   /** Reloads run one at a time, and not before the node has started. Rejects with CodedError. */
-  reload({ isAutomatic = false }: { isAutomatic?: boolean } = {}): Promise<void> {
-    const done = this.#reloading.then(() => this.#reload(isAutomatic));
+  reload(options: ReloadOptions = {}): Promise<void> {
+    const done = this.#reloading.then(() => this.#reload(options));
     // The caller gets the failure, which must not block the next reload.
     this.#reloading = done.catch(() => undefined);
     return done;
   }
 
-  async #reload(isAutomatic: boolean): Promise<void> {
-    const { source, log, onReload } = this.#deps;
-    const file = source.paths.prometheus;
+  async #reload(options: ReloadOptions): Promise<void> {
+    const { source, offer, log, onReload } = this.#deps;
+    const file = source.paths[options.only ?? 'prometheus'];
     if (this.#isStopped) throw new CodedError('unavailable', 'the node is stopping');
     log.info({ file }, 'Loading configuration file');
     try {
-      await this.#apply(await this.#load(isAutomatic));
+      const own = await this.#load(options);
+      await this.#pass(own, () => offer(own, options));
+      if (options.only === undefined) this.#failures.clear();
+      else this.#failures.delete(options.only);
       log.info({ file }, 'configuration loaded');
-      onReload?.(true);
     } catch (error) {
-      this.#isLastReloadGood = false;
-      this.#failure = errorText(error).slice(0, failureLengthMax);
-      onReload?.(false);
+      this.#failures.set(options.only, errorText(error).slice(0, failureLengthMax));
       log.error(
         { file, err: errorText(error) },
         'Failed to reload the configuration; keeping the previous one',
       );
       throw error;
+    } finally {
+      onReload?.(this.#failures.size === 0);
     }
   }
 
-  async #load(isAutomatic: boolean): Promise<LoadedConfig> {
+  async #load(options: ReloadOptions): Promise<LoadedConfig> {
     const { source } = this.#deps;
     try {
-      return await source.load({ isAutomatic });
+      return await (options.only && this.#own ? source.loadAlertmanager(this.#own) : source.load(options));
     } catch (cause) {
+      const flag = options.only ? 'alertmanager.config.file' : 'config.file';
+      const file = quoteGo(source.paths[options.only ?? 'prometheus']);
       throw new CodedError(
         'config_reload',
-        `couldn't load configuration (--config.file=${quoteGo(source.paths.prometheus)}): ${reasonOf(cause)}`,
+        `couldn't load configuration (--${flag}=${file}): ${reasonOf(cause)}`,
         { cause },
       );
     }
   }
 
-  async #apply(config: LoadedConfig): Promise<void> {
-    const { source, apply, clock, log } = this.#deps;
-    for (const text of config.notYetEffective) log.warn({}, text);
+  async #pass(own: LoadedConfig, apply: () => Promise<void>): Promise<void> {
+    const { source, clock } = this.#deps;
     try {
-      await apply(config);
+      await apply();
     } catch (cause) {
       const file = quoteGo(source.paths.prometheus);
       throw new CodedError(
@@ -140,8 +149,14 @@ export class ConfigReloader {
         { cause },
       );
     }
-    this.#isLastReloadGood = true;
-    this.#failure = undefined;
+    this.#own = own;
+    this.#lastConfigMs = clock.nowMs();
+  }
+
+  /** Call with each configuration that the node has applied, whoever's files it is from. */
+  noteApplied(config: LoadedConfig): void {
+    const { clock, log } = this.#deps;
+    for (const text of config.notYetEffective) log.warn({}, text);
     this.#pagesTwice =
       config.alertmanager !== undefined && config.prometheus.alerting.alertmanagers.length > 0;
     if (this.#pagesTwice)
@@ -176,7 +191,7 @@ export class ConfigReloader {
   async #look(): Promise<void> {
     const { source, log } = this.#deps;
     await this.#reloading;
-    if (this.#isLastReloadGood && !(await source.hasChanged())) return;
+    if (this.status.isLastReloadGood && !(await source.hasChanged())) return;
     log.info({}, 'configuration file change detected, reloading the configuration');
     // `reload` has logged the error.
     await this.reload({ isAutomatic: true }).catch(() => undefined);

@@ -15,7 +15,14 @@ import {
   type PrometheusConfig,
 } from './config.ts';
 import { ruleFileChecks } from './config_files.ts';
-import { type ConfigSummary, secretDigestsOf, summarize } from './config_summary.ts';
+import {
+  accessSummary,
+  alertmanagerDigests,
+  type ConfigSummary,
+  type Digests,
+  prometheusDigests,
+} from './config_summary.ts';
+import { type FileSet, recordFiles } from './file_set.ts';
 import { checkAgentConfig } from './remote_storage_settings.ts';
 
 export interface ConfigPaths {
@@ -30,87 +37,146 @@ export interface ConfigPaths {
   readonly isAgent?: boolean;
 }
 
-export interface LoadedConfig {
+/** One version of the files that the nodes agree on together. */
+export interface Version extends Digests {
+  readonly files: FileSet;
+  /** See `LoadedConfig.notYetEffective`. */
+  readonly warnings: readonly string[];
+}
+
+/** prometheus.yml, with the files of jobs and rules that it names. */
+export interface PrometheusFiles extends Version {
+  readonly config: PrometheusConfig;
+  readonly ruleGroups: readonly RuleGroupConfig[];
+}
+
+/** alertmanager.yml with its templates. */
+export interface AlertmanagerFiles extends Version {
+  readonly config: LoadedAlertmanagerConfig;
+}
+
+interface Versions {
+  readonly prometheus: PrometheusFiles;
+  readonly alertmanager: AlertmanagerFiles | undefined;
+}
+
+export interface LoadedConfig extends Omit<Digests, 'fingerprint'> {
   readonly prometheus: PrometheusConfig;
   readonly ruleGroups: readonly RuleGroupConfig[];
   readonly alertmanager: LoadedAlertmanagerConfig | undefined;
+  readonly versions: Versions;
   /** As in this node's file; see `policyInForce` for the cluster's. */
   readonly policy: Policy;
   /** Jobs and rules may be missing, because the Prometheus Operator objects have not been read yet. */
   readonly isPartial?: boolean;
   readonly access: Access | undefined;
-  /** Equal on nodes that were given the same files. */
+  /** Of `summary`. Equal on nodes that were given the same files. */
   readonly hash: string;
-  readonly summary: ConfigSummary;
-  /** See `secretDigestsOf`. */
-  readonly secretDigests: ReadonlyMap<string, string>;
   /** One sentence for each setting that has no effect, because it is unsupported or a file is missing. */
   readonly notYetEffective: readonly string[];
 }
 
-/**
- * Reads all files that `paths` name, directly or indirectly. `enabledFeatures` are names of --enable-feature,
- * against which rules are checked. External labels may refer to the variables in `environment`. Rejects with
- * ConfigError, or with the reader's error.
- */
+export interface LoadOptions {
+  /** Names of --enable-feature, against which rules are checked. */
+  readonly enabledFeatures: readonly string[];
+  /** External labels may refer to these variables. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** The rules are checked against it. Another node has done that for its files. */
+  readonly policy?: Policy;
+  /** Called before the rule files are read. */
+  readonly onJobsRead?: () => void;
+}
+
+/** Reads all files that `paths` name, directly or indirectly. Rejects with ConfigError, or with the reader's error. */
 export async function loadConfig(
   paths: ConfigPaths,
-  reader: FileReader,
-  enabledFeatures: readonly string[] = [],
-  environment: Readonly<Record<string, string | undefined>> = {},
+  files: FileReader,
+  enabledFeatures: LoadOptions['enabledFeatures'] = [],
+  environment: LoadOptions['environment'] = {},
 ): Promise<LoadedConfig> {
-  const written = new Map<string, string>();
-  const files: FileReader = {
-    glob: (pattern) => reader.glob(pattern),
-    readText: async (path) => {
-      const text = await reader.readText(path);
-      written.set(path, text);
-      return text;
-    },
-  };
-  const prometheus = await loadPrometheusConfig(paths.prometheus, files, { environment });
-  const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, prometheus) : [];
-  const ruleFiles = await findRuleFiles(prometheus, files);
   const policy = paths.policy ? parsePolicy(await files.readText(paths.policy), paths.policy) : emptyPolicy;
+  const prometheus = await loadPrometheusFiles(paths, files, { enabledFeatures, environment, policy });
+  const alertmanager =
+    paths.alertmanager === '' ? undefined : await loadAlertmanagerFiles(paths.alertmanager, files);
+  const access = paths.access ? await loadAccess(paths.access, (path) => files.readText(path)) : undefined;
+  return withVersions({ prometheus: prometheus.config, policy, access }, { prometheus, alertmanager });
+}
+
+export async function loadPrometheusFiles(
+  paths: ConfigPaths,
+  from: FileReader,
+  { enabledFeatures, environment, policy, onJobsRead }: LoadOptions,
+): Promise<PrometheusFiles> {
+  const { reader, fileSet } = recordFiles(paths.prometheus, from);
+  const config = await loadPrometheusConfig(paths.prometheus, reader, { environment });
+  onJobsRead?.();
+  const agentWarnings = paths.isAgent === true ? checkAgentConfig(paths.prometheus, config) : [];
+  const ruleFiles = await findRuleFiles(config, reader);
   const ruleWarnings: string[] = [];
-  const ruleGroups = await loadRuleGroups(ruleFiles.found, files, {
+  const ruleGroups = await loadRuleGroups(ruleFiles.found, reader, {
     ...ruleFileChecks(enabledFeatures),
     warn: (message) => ruleWarnings.push(message),
     validateGroup({ tenant }, report) {
-      if (tenant !== undefined && policy.tenants === undefined)
+      if (tenant !== undefined && policy !== undefined && policy.tenants === undefined)
         report('a group can have a tenant only if --policy.file has a tenants section', 'tenant');
     },
   });
-  const setup =
-    paths.alertmanager === '' ? undefined : await loadAlertmanagerConfig({ file: paths.alertmanager }, files);
-  const alertmanager = setup?.config;
-  const access = paths.access ? await loadAccess(paths.access, (path) => files.readText(path)) : undefined;
-  const summary = summarize(paths, prometheus, ruleGroups, alertmanager, access);
+  return {
+    config,
+    ruleGroups,
+    files: fileSet,
+    ...prometheusDigests(paths.prometheus, config, ruleGroups, fileSet.texts),
+    warnings: [
+      ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
+      ...notYetEffective(config),
+      ...ruleWarnings,
+      ...agentWarnings,
+    ],
+  };
+}
+
+export async function loadAlertmanagerFiles(file: string, from: FileReader): Promise<AlertmanagerFiles> {
+  const { reader, fileSet } = recordFiles(file, from);
+  const { config, warnings } = await loadAlertmanagerConfig({ file }, reader);
+  return { config, warnings, files: fileSet, ...alertmanagerDigests(file, config, fileSet.texts) };
+}
+
+/** The configuration of a node that runs these versions. Its policy file, access file, retention and log level stay its own. */
+export function withVersions(
+  own: Pick<LoadedConfig, 'prometheus' | 'policy' | 'access'>,
+  versions: Versions,
+): LoadedConfig {
+  const { policy, access } = own;
+  const { config, ruleGroups } = versions.prometheus;
+  const { runtimeLogLevel, storage } = own.prometheus;
+  const alertmanager = versions.alertmanager?.config;
+  const all = [versions.prometheus, versions.alertmanager ?? []].flat();
+  const joined = (kind: 'summary' | 'fullSummary'): ConfigSummary =>
+    [...all.flatMap((version) => version[kind]), ...accessSummary(access)].sort();
+  const summary = joined('summary');
   const isUnheard =
     alertmanager === undefined &&
-    prometheus.alerting.alertmanagers.length === 0 &&
+    config.alerting.alertmanagers.length === 0 &&
     ruleGroups.some(({ rules }) => rules.some(({ alert }) => alert !== ''));
   return {
-    prometheus,
+    prometheus: { ...config, runtimeLogLevel, storage: { ...config.storage, retention: storage.retention } },
     ruleGroups,
     alertmanager,
+    versions,
     policy,
     access,
     hash: digestOf(summary),
     summary,
-    secretDigests: secretDigestsOf(paths, prometheus, alertmanager, written),
+    fullSummary: joined('fullSummary'),
     notYetEffective: [
-      ...ruleFiles.missing.map((path) => `rule file ${path} does not exist`),
-      ...notYetEffective(prometheus),
+      ...versions.prometheus.warnings,
       ...ruleGroups
         .filter(({ sourceTenants }) => sourceTenants && policy.tenants === undefined)
         .map(
           ({ name }) =>
             `source_tenants of rule group ${name} has no effect: the policy has no tenants section`,
         ),
-      ...ruleWarnings,
-      ...agentWarnings,
-      ...(setup?.warnings ?? []),
+      ...(versions.alertmanager?.warnings ?? []),
       ...(isUnheard ? [unheardAlerts] : []),
     ],
   };

@@ -7,21 +7,18 @@ import {
   withAdditions,
 } from '../../alerts/alertmanager/index.ts';
 import { parseRuleFile, type RuleFileChecks, type RuleGroupConfig } from '../../alerts/rules/index.ts';
-import { Relabeler } from '../../collect/scrape/settings.ts';
 import { errorText } from '../../lib/base/index.ts';
 import { ConfigError, type TlsConfig } from '../../lib/config/index.ts';
-import { openDispatcher } from '../../lib/http/index.ts';
 import type { Translation } from '../../services/kubernetes/index.ts';
 import { type PrometheusConfig, parseExtraJobs, placesOf } from './config.ts';
 import { validateNotificationTemplate } from './config_files.ts';
 import type { LoadedConfig } from './load_config.ts';
+import { checkJob } from './local_files.ts';
 
 export interface ObjectConfig extends Pick<PrometheusConfig, 'scrapeConfigs' | 'jobPlaces'> {
   readonly ruleGroups: readonly RuleGroupConfig[];
   readonly alertmanager: AlertmanagerConfig | undefined;
 }
-
-const unusedLimits = { perOriginMax: 1, idleMs: 1, connectTimeoutMs: 1 };
 
 /** `id` stands in for the file name. Rejects if the object is invalid. */
 export async function decodeObject(
@@ -38,10 +35,8 @@ export async function decodeObject(
       file: id,
     },
   );
-  // A worker refuses the whole configuration if it cannot set up one job.
   for (const job of jobs.value) {
-    new Relabeler([...job.relabelConfigs, ...job.metricRelabelConfigs], job.metricNameValidationScheme);
-    await (await openDispatcher(job.httpClientConfig, unusedLimits)).destroy();
+    await checkJob(job);
     checkKeyPair(job.httpClientConfig.tlsConfig);
   }
   return {

@@ -31,7 +31,7 @@ test("pods whose files differ in labels with the pod's name have the same config
   assert.deepEqual({ ...first?.prometheus.global.externalLabels }, { prometheus: 'monitoring/main' });
   assert.equal(first?.prometheus.scrapeConfigs[0]?.jobName, 'main-1');
   assert.equal(first?.hash, second?.hash);
-  assert.deepEqual(first?.secretDigests, second?.secretDigests);
+  assert.deepEqual(first?.versions.prometheus.fingerprint, second?.versions.prometheus.fingerprint);
 });
 
 test('the only label can be dropped, and none is dropped outside a pod', async () => {

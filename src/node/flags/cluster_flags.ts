@@ -233,7 +233,7 @@ export const clusterFlags: FlagsOf<ClusterFlags> = {
   clusterInsecure: {
     name: 'cluster.insecure',
     group: 'Cluster',
-    help: 'Listen on a network without a secret or TLS. Anyone who reaches the cluster port can read, write and delete all data.',
+    help: 'Listen on a network without a secret or TLS. Anyone who reaches the cluster port can read, write and delete all data, and read and replace the configuration.',
     initial: false,
     parse: parseSwitch,
   },

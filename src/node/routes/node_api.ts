@@ -27,7 +27,7 @@ export interface NodeApi extends NodeContext {
   readonly isReady: () => boolean;
   /** What the node is waiting for before it is in sync, if anything. */
   readonly pendingSync: () => Promise<string | undefined>;
-  readonly reload: () => Promise<void>;
+  readonly reload: (only?: 'alertmanager') => Promise<string>;
   readonly reloadCluster: () => Promise<readonly ReloadResult[]>;
   readonly quit: () => void;
 }

@@ -1,13 +1,17 @@
 /** Wires the discovery of scrape targets and of external Alertmanagers. */
+import { dirname } from 'node:path';
 import {
   DiscoveryManager,
   PeerLists,
+  PeerTargets,
   SharedDiscoveries,
   TargetAssigner,
   withLastTargets,
 } from '../../actors/index.ts';
+import { isLiving } from '../../cluster/index.ts';
 import { createDiscovery, ProviderTrials } from '../../collect/discovery/index.ts';
 import { AlertmanagerEndpoints } from '../../services/external_alertmanagers/index.ts';
+import { listed } from '../config/config_summary.ts';
 import type { ClusterContext } from './context.ts';
 
 export interface DiscoveryServices {
@@ -30,7 +34,9 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
       .all()
       .flatMap(({ state, meta }) => (state === 'alive' && meta.id !== cluster.nodeId ? meta.id : []));
   const peerLists = new PeerLists({ ...context, peers });
-  const create = withLastTargets(providers.offering(shared.create), peerLists, 'scrape');
+  const create = wirePeerTargets(context, peerLists).wrap(
+    withLastTargets(providers.offering(shared.create), peerLists, 'scrape'),
+  );
   return {
     peerLists,
     providers,
@@ -43,6 +49,46 @@ export function wireDiscovery(context: ClusterContext): DiscoveryServices {
       create: withLastTargets(providers.offering(providers.create), peerLists, 'notify'),
     }),
   };
+}
+
+function wirePeerTargets(
+  { cluster, calls, clock, flags, onStop }: ClusterContext,
+  lists: PeerLists,
+): PeerTargets {
+  const { nodeId, members } = cluster;
+  const peers = (): Map<string, boolean> | undefined => {
+    if (!cluster.shards.readyForService) return undefined;
+    if (members.get(nodeId)?.meta.role === 'witness') return new Map();
+    const isRetired = (id: string): boolean => ['drained', 'forgotten'].includes(members.statusOf(id));
+    const others = members
+      .all()
+      .filter(
+        ({ state, meta }) =>
+          meta.id !== nodeId && meta.role === 'node' && (isLiving(state) || !isRetired(meta.id)),
+      );
+    return new Map(others.map(({ state, meta }) => [meta.id, isLiving(state)]));
+  };
+  const targets = new PeerTargets({
+    nodeId,
+    calls,
+    clock,
+    lists,
+    peers,
+    directory: dirname(flags.configFile),
+  });
+  const follow = (): void => targets.followMembers();
+  onStop(cluster.events.subscribe({ onMembers: follow, onTable: follow }));
+  onStop(() => targets.stop());
+  // Only the first node by ID reports a difference, because the status merges the problems of all nodes.
+  cluster.problems.watch(() =>
+    targets.differences().flatMap(({ files, nodes }) => {
+      if (nodes.flat().some((id) => id < nodeId)) return [];
+      const between = nodes.map(listed).sort().join(' and ');
+      const message = `Target files [${listed(files)}] differ between ${between}. A target that any of them lists is scraped`;
+      return { code: 'config_mismatch', severity: 'warning', message };
+    }),
+  );
+  return targets;
 }
 
 /**

@@ -91,6 +91,8 @@ export class HttpServer {
     this.#alertmanager = new NodeAlertmanagerBackend({
       ...node,
       config: () => this.#routing,
+      // Its port needs no flag for a reload, so that must not reach the other files.
+      reload: () => node.reload('alertmanager'),
       clusterName: node.flags.clusterName,
       startedAtMs: node.clock.nowMs(),
     });
@@ -231,7 +233,7 @@ export class HttpServer {
       backend: this.#alertmanager,
       isReady: () => this.#prometheus.ready(),
       corsOrigin: this.#givenOrigins,
-      // A reload covers all files, so the main port follows its own /-/reload.
+      // On the main port, every reload needs the flag.
       isReloadEnabled: prefix === '' || this.#node.flags.webEnableLifecycle,
       ...(prefix === '' ? {} : { prefix }),
     };

@@ -1,22 +1,14 @@
-/** Wires the agreement on the policy file, and its series limits. */
+/** Wires what follows from the policy in force. */
 
 import { Problems } from '../../lib/base/index.ts';
-import { PolicyAgreement, SeriesLimitRounds } from '../../services/limits/index.ts';
-import type { Policy } from '../../storage/policy/index.ts';
+import { pendingPolicyChange, SeriesLimitRounds } from '../../services/limits/index.ts';
 import type { ClusterContext } from './context.ts';
 
-export function wirePolicy(context: ClusterContext): Pick<PolicyAgreement, 'configure'> {
-  const { cluster, onStop } = context;
-  const agreement = new PolicyAgreement(context);
+export function wirePolicy(context: ClusterContext): SeriesLimitRounds {
+  const { cluster, clock, onStop } = context;
   const rounds = new SeriesLimitRounds(context);
-  onStop(Problems.of(context.registry).watch(() => agreement.problems()));
+  onStop(Problems.of(context.registry).watch(() => pendingPolicyChange(cluster.raft, clock.nowMs())));
   onStop(cluster.events.subscribe({ onEntries: (space) => (space === 'policy' ? rounds.run() : undefined) }));
-  onStop(() => agreement.stop());
   onStop(() => rounds.stop());
-  return {
-    configure(policy: Policy) {
-      agreement.configure(policy);
-      rounds.configure(policy.seriesLimits);
-    },
-  };
+  return rounds;
 }

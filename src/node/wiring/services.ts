@@ -94,7 +94,7 @@ export function startServices(
     {
       ...context,
       ...services,
-      policy: wirePolicy(context),
+      seriesLimits: wirePolicy(context),
       agreement: wireSettings(context, () => tellWorkers()),
     },
     context.flags,

@@ -321,8 +321,8 @@ export interface PrometheusBackend {
   metrics(): Promise<{ readonly contentType: string; readonly body: string }>;
   healthy(): boolean;
   ready(): boolean;
-  /** Rejects with the reason when the new configuration is invalid; the old one stays in force. */
-  reload(): Promise<void>;
+  /** Rejects with the reason if this node's files are invalid. Resolves with lines about the nodes that lack them. */
+  reload(): Promise<string>;
   quit(): void;
 }
 
@@ -374,7 +374,8 @@ export interface AlertmanagerBackend {
     expected?: string,
   ): Promise<{ readonly silenceID: string }>;
   expireSilence(id: string): Promise<void>;
-  reload(): Promise<void>;
+  /** As `PrometheusBackend.reload`, for alertmanager.yml and its templates alone. */
+  reload(): Promise<string>;
 }
 
 export interface NotificationsQuery {
@@ -392,6 +393,8 @@ export interface ReloadResult {
   readonly configHash?: string;
   /** Absent: the node has no policy. */
   readonly policyHash?: string;
+  /** Whether the node's own files are those in force. Absent during an upgrade. */
+  readonly inForce?: boolean;
   readonly error?: string;
 }
 

@@ -100,33 +100,19 @@ test('each alert says why it has or has not paged', async () => {
   }
 });
 
-test('a reload of one node is reported with the groups that are not running, until the cluster is reloaded', async () => {
-  const hasMismatch = (value: number) => async (): Promise<true | undefined> => {
-    const pages = await Promise.all(
-      [0, 1].map(async (index) => (await fetch(`${urlOf(index)}/metrics`)).text()),
-    );
-    return pages.every((page) => page.includes(`\ntorchring_cluster_config_mismatch ${value}`)) || undefined;
-  };
+test('files that only one of two nodes has are reported, and take effect when the cluster is reloaded', async () => {
   cluster.writeFiles('node-1', { 'rules.yml': rules(42) });
   cluster.writeFiles('node-2', { 'rules.yml': 'groups: [{name: a, partial_data: maybe}]' });
   const partial = await cli('reload');
   assert.match(
     partial.text,
-    /node-1 +reloaded.*\nnode-2 +failed .*partial_data must be "hold" or "evaluate"/,
+    /node-1 +reloaded.*, not in force\nnode-2 +failed .*partial_data must be "hold" or "evaluate"/,
   );
   assert.equal(partial.code, 1);
-  await until('the metric', hasMismatch(1));
-  await until(
-    'the status line',
-    async () =>
-      /rule groups \[g\d\d[^\]]*\] are missing on node-2 and are not running/.exec(
-        (await cli('status')).text,
-      ) ?? undefined,
-  );
-  assert.ok(cluster.nodes[1]?.logLines().some((line) => /WARN.*different configurations/.test(line)));
+  for (const index of [0, 1])
+    assert.doesNotMatch(await (await fetch(`${urlOf(index)}/api/v1/rules`)).text(), /"g41"/);
   cluster.writeFiles('node-2', { 'rules.yml': rules(42) });
   assert.equal((await cli('reload')).code, 0);
-  await until('agreement', hasMismatch(0));
   await until('the new groups page', async () => new Set(paged).size === 43 || undefined);
 });
 

@@ -71,11 +71,13 @@ test('the metrics of the mixins tell the truth about a cluster', async (t) => {
     for (const { expr } of alerts) await becomes(expr, '');
   });
 
-  await t.test('nodes have the same hash until their files differ', async () => {
+  await t.test('all nodes change their hash together', async () => {
     await becomes(hashes, '1');
-    all.file('alertmanager-2.yml', alertmanagerFile('other'));
+    const before = await values(`max(${of('alertmanager_config_hash')})`);
+    for (const index of [1, 2]) all.file(`alertmanager-${index}.yml`, alertmanagerFile('other'));
     assert.equal((await last.post('/-/reload')).status, 200);
-    await becomes(hashes, '2');
+    await becomes(`count(${of('alertmanager_config_hash')} != ${before})`, '3');
+    await becomes(hashes, '1');
   });
 
   await t.test('a killed node is a failed peer', async () => {

@@ -23,9 +23,10 @@ async function reloadAll(node: QueriedNode): Promise<readonly ReloadResult[]> {
 
 function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): number {
   const width = Math.max(...results.map(({ node }) => node.length));
-  const lines = results.map(({ node, status, error, configHash, policyHash }) => {
+  const lines = results.map(({ node, status, error, configHash, policyHash, inForce }) => {
     const policy = policyHash === undefined ? '' : `, policy ${policyHash}`;
-    return `${node.padEnd(width)}  ${status.padEnd(8)}  ${error ?? `configuration ${configHash}${policy}`}`;
+    const state = inForce === false ? ', not in force' : '';
+    return `${node.padEnd(width)}  ${status.padEnd(8)}  ${error ?? `configuration ${configHash}${policy}${state}`}`;
   });
   cli.out(`${isJson ? JSON.stringify({ nodes: results }, null, 2) : lines.join('\n')}\n`);
   const failed = results.filter(({ status }) => status !== 'reloaded').length;
@@ -33,11 +34,13 @@ function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): nu
   const hashes = new Set(compared.map(({ configHash }) => configHash));
   const policies = new Set(compared.map(({ policyHash }) => policyHash));
   if (failed > 0) cli.error(`${failed} of ${results.length} nodes did not reload.\n`);
-  if (hashes.size > 1)
-    cli.error('The nodes have different files; "torchring cluster status" lists the differences.\n');
+  // The hashes do not depend on secrets.
+  const isDifferent =
+    hashes.size > 1 || (policies.size <= 1 && compared.some(({ inForce }) => inForce === false));
+  if (isDifferent) cli.error('The nodes have different files; all run those that more than half have had.\n');
   if (policies.size > 1)
     cli.error('The nodes have different policy files; a policy takes effect when more than half have it.\n');
-  return failed > 0 || hashes.size > 1 || policies.size > 1 ? 1 : 0;
+  return failed > 0 || isDifferent || policies.size > 1 ? 1 : 0;
 }
 
 export function registerReload(cluster: Command, cli: Cli): void {

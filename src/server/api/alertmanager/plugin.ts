@@ -104,8 +104,8 @@ function registerManagement(
   app.post('/-/reload', needs.admin('reload'), async (_request, reply) => {
     if (!isReloadEnabled) return plainError(reply, 403, 'Lifecycle API is not enabled.');
     try {
-      await backend.reload();
-      return reply.send();
+      const notes = await backend.reload();
+      return notes === '' ? reply.send() : reply.type(text).send(notes);
     } catch (error) {
       return plainError(reply, 500, `failed to reload config: ${errorText(error)}`);
     }

@@ -63,8 +63,8 @@ export function registerManagementRoutes(
   };
   lifecycle('/-/reload', async (reply) => {
     try {
-      await backend.reload();
-      return reply.send();
+      const notes = await backend.reload();
+      return notes === '' ? reply.send() : sendText(reply, notes);
     } catch (error) {
       return plainError(reply, 500, `failed to reload config: ${errorText(error)}`);
     }

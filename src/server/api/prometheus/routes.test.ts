@@ -165,7 +165,7 @@ test('a reload request returns the configuration error', async () => {
 });
 
 test('reload and quit are refused without the lifecycle API', async () => {
-  const reload = (): Promise<void> => Promise.reject(new Error('called'));
+  const reload = (): Promise<string> => Promise.reject(new Error('called'));
   const { app, calls } = await prometheusServer({ reload }, { isLifecycleEnabled: false });
   for (const url of ['/-/reload', '/-/quit']) {
     const { statusCode, body } = await app.inject({ method: 'POST', url });

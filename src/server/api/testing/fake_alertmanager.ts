@@ -85,7 +85,7 @@ function fakeAlertmanager(overrides: Partial<AlertmanagerBackend> = {}): FakeAle
       known(id);
       silences.delete(id);
     },
-    reload: async () => {},
+    reload: async () => '',
     ...overrides,
   };
   return { backend, queries, posted };

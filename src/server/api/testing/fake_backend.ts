@@ -144,7 +144,7 @@ function fakeBackend(overrides: Partial<PrometheusBackend> = {}): Fake {
     metrics: async () => ({ contentType: 'text/plain; version=0.0.4', body: 'up 1\n' }),
     healthy: () => true,
     ready: () => true,
-    reload: async () => {},
+    reload: async () => '',
     quit: () => {
       calls.push({ method: 'quit', args: [] });
     },

@@ -188,7 +188,8 @@ export class VirtualCluster {
   /** Changes the files of all nodes, also of those that are down or join later. */
   async reload(changes: VirtualConfig): Promise<void> {
     this.#reloaded = { ...this.#reloaded, ...changes };
-    await Promise.all(this.nodes.map((node) => node.reload(changes)));
+    await Promise.all(this.nodes.map((node) => node.offer(changes)));
+    await Promise.all(this.nodes.map((node) => node.settle()));
   }
 
   /**

@@ -3,7 +3,7 @@
 import type { CreateDiscovery } from '../../../../src/actors/index.ts';
 import type { NotifyRequest } from '../../../../src/alerts/alertmanager/index.ts';
 import type { ClusterOptions } from '../../../../src/cluster/index.ts';
-import { type LoadedConfig, loadConfig } from '../../../../src/node/config/load_config.ts';
+import { ConfigSource } from '../../../../src/node/config/config_source.ts';
 import { type ParsedNodeFlags, resolveNodeFlags } from '../../../../src/node/index.ts';
 import { builtinAlerts } from '../../../../src/services/status/index.ts';
 import type { VirtualTargets } from './targets.ts';
@@ -16,7 +16,7 @@ export interface VirtualConfig {
   /** Sections of prometheus.yml, in place of those for the cluster's targets. */
   readonly sections?: object;
   /** The text of a rule file. */
-  readonly rules?: string;
+  readonly rules?: string | undefined;
   /** The text of alertmanager.yml. */
   readonly alertmanager?: string | undefined;
   /** The text of the policy file. */
@@ -27,6 +27,8 @@ export interface VirtualConfig {
   readonly retentionSize?: string;
   /** `storage.tsdb.out_of_order_time_window` in prometheus.yml. */
   readonly outOfOrderWindow?: string;
+  /** Each node runs its own files instead of the cluster's, so that a scenario can tell by them who makes a request. */
+  readonly runsOwnFiles?: boolean;
   /** How long receivers take to respond. Default: up to 200 ms. */
   readonly notificationMs?: number;
   /** The integrations run, so the test must replace their connections. */
@@ -57,7 +59,7 @@ export function virtualFlags(
   return resolveNodeFlags(given, {}, () => true);
 }
 
-export function loadVirtualConfig(
+function filesOf(
   targets: VirtualTargets,
   {
     sections,
@@ -68,8 +70,8 @@ export function loadVirtualConfig(
     retentionSize,
     outOfOrderWindow = '0',
   }: VirtualConfig,
-): Promise<LoadedConfig> {
-  const files: Record<string, string | undefined> = {
+): Record<string, string | undefined> {
+  return {
     '/prometheus.yml': JSON.stringify({
       ...(sections ?? targets.configSections),
       rule_files: rules === undefined ? [] : ['/rules.yml'],
@@ -85,15 +87,24 @@ export function loadVirtualConfig(
     '/alertmanager.yml': alertmanager,
     '/policy.yml': policy,
   };
-  return loadConfig(
+}
+
+/** Reads the files as `configOf` describes them at the time. */
+export function virtualSource(targets: VirtualTargets, configOf: () => VirtualConfig): ConfigSource {
+  const textOf = (path: string): string | undefined => filesOf(targets, configOf())[path];
+  return new ConfigSource(
     {
       prometheus: '/prometheus.yml',
-      alertmanager: alertmanager === undefined ? '' : '/alertmanager.yml',
+      get alertmanager() {
+        return configOf().alertmanager === undefined ? '' : '/alertmanager.yml';
+      },
       policy: '/policy.yml',
     },
     {
-      readText: async (path) => files[path] ?? Promise.reject(new Error(`no such file: ${path}`)),
-      glob: async (path) => (files[path] === undefined ? [] : [path]),
+      readText: async (path) => textOf(path) ?? Promise.reject(new Error(`no such file: ${path}`)),
+      glob: async (path) => (textOf(path) === undefined ? [] : [path]),
     },
+    [],
+    {},
   );
 }

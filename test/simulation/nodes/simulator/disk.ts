@@ -24,6 +24,8 @@ export class VirtualDisk {
   #control = new SimDisk(false);
   #controlFiles = new MemoryFileTree();
   readonly #notes = new Map<Note, string>();
+  /** What the node keeps of the cluster's configuration. */
+  keptConfig: string | undefined;
   /** No write to a store completes before this time, on the monotonic clock. */
   stalledUntilMs = 0;
   raftLogStalledUntilMs = 0;
@@ -55,6 +57,7 @@ export class VirtualDisk {
     for (const name of this.#controlFiles.names)
       copy.#controlFiles.set(name, this.#controlFiles.contents(name).slice());
     for (const [note, text] of this.#notes) copy.#notes.set(note, text);
+    copy.keptConfig = this.keptConfig;
     copy.sizeBytes = this.sizeBytes;
     return copy;
   }

@@ -58,7 +58,8 @@ import { noTableError } from '../../../../src/storage/shards/index.ts';
 import type { ApiResponse } from '../../../compatibility/peers/compare.ts';
 import type { Series } from '../../../stress/replication/client.ts';
 import type { VirtualBucket } from './bucket.ts';
-import { loadVirtualConfig, type VirtualConfig, virtualFlags } from './config.ts';
+import { type VirtualConfig, virtualFlags, virtualSource } from './config.ts';
+import { startConfig, type VirtualConfigServices } from './config_services.ts';
 import { VirtualDisk } from './disk.ts';
 import { type Hardware, virtualMachine } from './hardware.ts';
 import { virtualPorts } from './ports.ts';
@@ -75,6 +76,7 @@ interface Life {
   readonly workers: LocalWorkers;
   readonly registry: Registry;
   readonly services: NodeServices;
+  readonly files: VirtualConfigServices;
   readonly transfer: ReturnType<typeof transferBackend>;
   readonly remote: RemoteBackend;
   readonly restartWorker: (index: number) => Promise<void>;
@@ -240,13 +242,23 @@ export class VirtualNode {
       web: { scheme: 'http' },
     });
     const stopObserving = this.#observe(cluster);
-    const files = this.#config;
-    const config = await loadVirtualConfig(targets, files);
-    await services.applier.apply(config);
-    const node = { ...context, services: () => services, config: () => services.applier.config ?? config };
+    const atStart = this.#config;
+    const source = virtualSource(targets, () => this.#config);
+    const files = await startConfig(context, services, {
+      ...atStart,
+      source,
+      disk: this.disk,
+      isWitness: this.isWitness,
+    });
+    const node = {
+      ...context,
+      services: () => services,
+      config: () => services.applier.config ?? files.first,
+    };
     const [transfer, remote] = [transferBackend(node), remoteBackend(node)];
     const stop = async (): Promise<void> => {
       stopObserving();
+      await files.stop();
       await services.stop();
       await cluster.leave();
       await Promise.all(stops.map((stopWorker) => stopWorker()));
@@ -261,13 +273,14 @@ export class VirtualNode {
       workers,
       registry,
       services,
+      files,
       transfer,
       remote,
       restartWorker,
       stop,
     };
     this.#parts.log(`${this.id} starts`);
-    if (this.#config !== files) await this.reload({});
+    if (this.#config !== atStart) await this.reload({});
   }
 
   #newRandom(): Random {
@@ -357,20 +370,44 @@ export class VirtualNode {
     });
   }
 
-  /** Changes the node's files, and reloads them if it is running. */
-  async reload(changes: VirtualConfig): Promise<void> {
+  /** Changes the node's files, and does not reload them. */
+  write(changes: VirtualConfig): void {
     this.#config = { ...this.#config, ...changes };
+  }
+
+  /** Changes the node's files. If it is running, it alone reads them, as with `--config.auto-reload`. */
+  async reload(changes: VirtualConfig): Promise<void> {
+    await this.offer(changes);
+    await this.settle();
+  }
+
+  /** The first half of `reload`: the node votes with its files. */
+  offer(changes: VirtualConfig): Promise<void> {
+    this.write(changes);
+    return this.#reloadStep(({ offer }) => offer());
+  }
+
+  /** The second half: the node applies the outcome of the ballots so far. */
+  settle(): Promise<void> {
+    return this.#reloadStep(({ settle }) => settle());
+  }
+
+  /** As `/-/reload`. Resolves with the text of its response. */
+  requestReload(): Promise<string> {
+    return this.#serve(({ files }) => files.reloadCluster());
+  }
+
+  async #reloadStep(step: (files: VirtualConfigServices) => Promise<void>): Promise<void> {
     const life = this.#life;
     if (life === undefined) return;
-    const config = await loadVirtualConfig(this.#parts.targets, this.#config);
     await new Promise<unknown>((resolve, reject) => {
       life.process.onEnd(() => resolve(undefined));
-      life.process.enter(() => void life.services.applier.apply(config).then(resolve, reject));
+      life.process.enter(() => void step(life.files).then(resolve, reject));
     }).catch(async (error: Error) => {
       // The operator sees that the reload failed because a worker crashed, and repeats it.
-      if (!/^connection to worker-\d+ is lost$/.test(error.message)) throw error;
+      if (!/connection to worker-\d+ is lost$/.test(error.message)) throw error;
       await delay(this.#parts.world.clock, 1_000);
-      await this.reload({});
+      await this.#reloadStep(step);
     });
   }
 

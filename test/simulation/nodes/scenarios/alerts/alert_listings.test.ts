@@ -79,7 +79,7 @@ function copyStatuses(cluster: VirtualCluster, node: VirtualNode): Promise<numbe
       clusterName: 'c',
       clock: cluster.world.clock,
       startedAtMs: 0,
-      reload: async () => undefined,
+      reload: async () => '',
       services: () => services,
       config: () => undefined,
     });

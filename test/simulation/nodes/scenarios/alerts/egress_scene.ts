@@ -49,6 +49,7 @@ export class EgressScene {
       pace: { lateMs: 20, diskMs: 0, copyMs: 0 },
       hasRealNotifiers: true,
       discoveryOf: (id) => this.#discoveryOf(id),
+      runsOwnFiles: true,
       ...shape,
     });
     this.cluster.targets.expose = () => 'scraped 1\n';

@@ -103,7 +103,7 @@ test('a confined group reads, records and alerts within its selectors and series
         sent,
       );
     }
-    await assert.rejects(scene.cluster.reload({ policy: '{}' }), /rules.yml:1: .*tenants section/);
+    await assert.rejects(scene.cluster.reload({ policy: '{}' }), /rules.yml: line 1: .*tenants section/);
   });
 });
 

@@ -4,7 +4,7 @@
  * firing, and 14 alert on metrics that do not exist. Everything runs every 30 s.
  */
 import { VirtualCluster } from '../../simulator/cluster.ts';
-import { loadVirtualConfig, type VirtualConfig } from '../../simulator/config.ts';
+import { type VirtualConfig, virtualSource } from '../../simulator/config.ts';
 import { type Sent, Traffic, type TrafficKind } from '../../simulator/traffic.ts';
 
 export interface LargeCluster {
@@ -91,7 +91,7 @@ export function runLargeCluster(
     await cluster.pause(intervalMs / 3);
     const idle = await count('idle', intervalMs);
     onProgress('configuration');
-    const config = await loadVirtualConfig(cluster.targets, configOf(size));
+    const config = await virtualSource(cluster.targets, () => configOf(size)).load();
     await Promise.all(cluster.nodes.map(({ services }) => services?.applier.apply(config)));
     const starting = await count('starting', 2 * intervalMs);
     const loaded = await count('loaded', intervalMs);

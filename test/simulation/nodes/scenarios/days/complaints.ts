@@ -73,6 +73,7 @@ export class Complaints {
     const { day } = this.#fleet;
     // The nodes of a test have no secret.
     if (kind === 'cluster_unauthenticated') return true;
+    if (kind === 'config_mismatch') return day.oddFiles !== undefined;
     if (ofFailingReceiver.includes(kind)) return day.receiverOutages.some(({ fromMs }) => fromMs <= nowMs);
     const hasLimitedJob = day.jobs.some(({ seriesMax }) => seriesMax !== undefined);
     if (kind === 'rules_lack_data') return hasLimitedJob;

@@ -102,6 +102,16 @@ export interface NodeEvent {
   readonly downMs: number;
 }
 
+/**
+ * One node has other files than the rest for the whole day. `old`: those of before the first job and rule. `newer`: ones
+ * that the rest never get. `missing`: no rule file, and no jobs. The others get each change one at a time.
+ */
+export interface OddFiles {
+  readonly kind: 'old' | 'newer' | 'missing';
+  /** Beyond the first nodes, it is the one that joins. */
+  readonly node: number;
+}
+
 export interface Day {
   readonly seed: number;
   readonly durationMs: number;
@@ -114,6 +124,7 @@ export interface Day {
   /** The outages of the receiver `failing`. */
   readonly receiverOutages: readonly ReceiverOutage[];
   readonly events: readonly NodeEvent[];
+  readonly oddFiles?: OddFiles;
 }
 
 /**

@@ -43,5 +43,15 @@ test('an alert that is pending when its only replica is lost continues after the
     disturbances: ['kill'],
   }));
 
+test('a node with other files, and rollouts of one node at a time, change no scrape and no page', () =>
+  assertAsReference({
+    seed: 2,
+    minutes: 3,
+    nodes: 3,
+    copies: 2,
+    features: ['edits'],
+    disturbances: ['files'],
+  }));
+
 test("a tenant at its limit changes no evaluation of another tenant's rules", () =>
   assertAsReference({ seed: 1, minutes: 3, nodes: 1, copies: 1, features: [], disturbances: ['tenants'] }));

@@ -8,6 +8,7 @@ import {
   type Job,
   minuteMs,
   type NodeEvent,
+  type OddFiles,
   type Route,
   type Rule,
   type RuleKind,
@@ -31,10 +32,14 @@ export type Feature = (typeof features)[number];
 /** These make a day large. */
 export const largeFeatures: readonly Feature[] = ['storm', 'noise'];
 
-export const disturbances = ['restart', 'kill', 'join', 'crashes', 'limit', 'tenants'] as const;
+/** A seed draws at most one of these. */
+const exclusive = ['restart', 'kill', 'join', 'crashes', 'limit', 'tenants'] as const;
+/** `files` needs three nodes. */
+export const disturbances: readonly ((typeof exclusive)[number] | 'files')[] = [...exclusive, 'files'];
 export type Disturbance = (typeof disturbances)[number];
 
-const isOfNode = (kind: Disturbance): kind is NodeEvent['kind'] => kind !== 'limit' && kind !== 'tenants';
+const isOfNode = (kind: Disturbance): kind is NodeEvent['kind'] =>
+  !['limit', 'tenants', 'files'].includes(kind);
 
 export interface DayOptions {
   readonly seed: number;
@@ -55,7 +60,7 @@ export function drawOptions(seed: number, isLarge?: boolean): DayOptions {
   const small = features.filter((feature) => !largeFeatures.includes(feature) && !chance.oneIn(3));
   const [nodes, copies] = [chance.oneOf([1, 3, 3, 3, 3, 4]), chance.oneOf([1, 2, 2])];
   // Without a second node, nothing would page while the first is down.
-  const possible = nodes === 1 ? (['join', 'limit', 'tenants'] as const) : disturbances;
+  const possible = nodes === 1 ? (['join', 'limit', 'tenants'] as const) : exclusive;
   const drawn = chance.oneIn(3) ? [chance.oneOf(possible)] : [];
   // A day must outlast the five minutes for which missing data can delay an alert.
   const mayLackData = drawn.includes('limit') || (drawn.some(isOfNode) && copies === 1);
@@ -66,7 +71,7 @@ export function drawOptions(seed: number, isLarge?: boolean): DayOptions {
     nodes,
     copies,
     features: (isLarge ?? isLargeBySeed) ? [...small, large] : small,
-    disturbances: drawn,
+    disturbances: chance.oneIn(3) && nodes >= 3 ? [...drawn, 'files'] : drawn,
     hasRareGroups: true,
   };
 }
@@ -143,7 +148,16 @@ class DayDraw {
       jobs: this.#jobs,
       groups: this.#groups,
       receiverOutages: this.#has('failingReceiver') ? outages : [],
+      ...(this.#has('files') && nodes >= 3 && { oddFiles: this.#oddFiles(events) }),
     };
+  }
+
+  /** It is the node that joins or fails, since the others are needed for a majority. */
+  #oddFiles([event]: readonly NodeEvent[]): OddFiles {
+    const { seed, nodes } = this.#options;
+    const chance = new Chance(seed, 'files');
+    const kind = chance.oneOf(['old', 'newer', 'missing'] as const);
+    return { kind, node: event?.kind === 'join' ? nodes : (event?.node ?? chance.random.below(nodes)) };
   }
 
   #has(name: string): boolean {

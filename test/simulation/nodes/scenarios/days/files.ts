@@ -5,6 +5,7 @@ import {
   type Group,
   isWithin,
   type Job,
+  type OddFiles,
   type Rule,
   recentMs,
   tenantSeriesMax,
@@ -101,6 +102,26 @@ export function alertmanagerFile({ groups }: Day, addressOf: AddressOf): string 
     webhook_configs: [{ url: `http://${addressOf('receivers')}/receivers/${name}` }],
   }));
   return JSON.stringify({ route: { receiver: 'steady', routes }, receivers });
+}
+
+/** What a node with odd files has in place of the day's. To run any of them would lose or add scrapes and pages. */
+export function oddFiles(
+  kind: OddFiles['kind'],
+  day: Day,
+  addressOf: AddressOf,
+): { sections: object; rules: string | undefined; alertmanager?: string } {
+  if (kind === 'missing') return { sections: {}, rules: undefined };
+  if (kind === 'old') return { sections: {}, rules: 'groups: []' };
+  const unreleased = {
+    name: 'unreleased',
+    interval: '1s',
+    rules: [{ alert: 'Unreleased', expr: 'vector(1)' }],
+  };
+  return {
+    sections: scrapeSections({ ...day, jobs: day.jobs.slice(1) }, day.durationMs, addressOf),
+    rules: JSON.stringify({ groups: [unreleased] }),
+    alertmanager: JSON.stringify({ route: { receiver: 'nobody' }, receivers: [{ name: 'nobody' }] }),
+  };
 }
 
 export function policyFile({ jobs }: Day): string {

@@ -6,10 +6,11 @@ import type { ExchangeOptions, Reply } from '../../../../../src/lib/http/exchang
 // Workers import it lazily, and loading files takes real time.
 import '../../../../../src/remote/index.ts';
 import { VirtualCluster } from '../../simulator/cluster.ts';
+import type { VirtualConfig } from '../../simulator/config.ts';
 import type { VirtualNode } from '../../simulator/node.ts';
 import { Complaints, watchIntervalMs } from './complaints.ts';
 import { type Day, killTimes, type NodeEvent, reloadTimes, secondMs } from './day.ts';
-import { type AddressOf, alertmanagerFile, policyFile, ruleFile, scrapeSections } from './files.ts';
+import { type AddressOf, alertmanagerFile, oddFiles, policyFile, ruleFile, scrapeSections } from './files.ts';
 import { Fleet } from './fleet.ts';
 import { judge, type StoredSeries, storedQuery, type Verdict } from './judge.ts';
 
@@ -20,6 +21,9 @@ const pace = { lateMs: 20, copyMs: 100, diskMs: 0 };
 const raceMs = 200;
 /** In the trace's time. By then the cluster has elected its alert leader and committed its settings. */
 const dayStartsMs = 30 * secondMs;
+
+/** How long before a reload the first node of a rollout gets the files. */
+const canaryMs = 20 * secondMs;
 
 export class SimulatedDay {
   readonly cluster: VirtualCluster;
@@ -59,6 +63,7 @@ export class SimulatedDay {
   async #run(): Promise<Verdict> {
     const { cluster, fleet } = this;
     await cluster.start();
+    await this.#oddNode?.reload(this.#oddFiles());
     await cluster.pause(dayStartsMs - cluster.world.clock.monotonicMs());
     fleet.startMs = cluster.world.clock.nowMs();
     cluster.note('====== the day starts');
@@ -83,11 +88,38 @@ export class SimulatedDay {
 
   async #reload(): Promise<void> {
     for (const timeMs of reloadTimes(this.#day)) {
-      await this.fleet.waitUntil(timeMs);
-      this.cluster.note('====== reload');
-      const sections = scrapeSections(this.#day, timeMs, addressOf);
-      await this.cluster.reload({ sections, rules: ruleFile(this.#day, timeMs) });
+      const files = {
+        sections: scrapeSections(this.#day, timeMs, addressOf),
+        rules: ruleFile(this.#day, timeMs),
+      };
+      if (this.#day.oddFiles !== undefined) await this.#rollOut(files, timeMs);
+      else {
+        await this.fleet.waitUntil(timeMs);
+        this.cluster.note('====== reload');
+        await this.cluster.reload(files);
+      }
     }
+  }
+
+  get #oddNode(): VirtualNode | undefined {
+    return this.#day.oddFiles && this.cluster.nodes[this.#day.oddFiles.node];
+  }
+
+  #oddFiles(): VirtualConfig {
+    return this.#day.oddFiles ? oddFiles(this.#day.oddFiles.kind, this.#day, addressOf) : {};
+  }
+
+  /** One node reloads early, which must change nothing. The others are then reloaded through any one of them. */
+  async #rollOut(files: VirtualConfig, timeMs: number): Promise<void> {
+    const { cluster, fleet } = this;
+    const updated = cluster.nodes.filter((node) => node !== this.#oddNode);
+    const chance = cluster.world.stream('rollouts');
+    await fleet.waitUntil(timeMs - canaryMs);
+    await chance.oneOf(updated).reload(files);
+    await fleet.waitUntil(timeMs);
+    cluster.note('====== reload');
+    for (const node of updated) node.write(files);
+    await chance.oneOf(updated).requestReload();
   }
 
   /** Looks at the status and a dashboard now and then, as an operator does. */
@@ -135,6 +167,7 @@ export class SimulatedDay {
     await this.fleet.waitUntil(atMs);
     if (kind === 'kill' && this.#day.copies === 1) this.#storedBeforeLoss = await this.#readStored(atMs);
     const node = kind === 'join' ? cluster.add('node') : (cluster.nodes[index] as VirtualNode);
+    if (kind === 'join') node.write(this.#oddFiles());
     cluster.note(`====== ${kind} ${node.id}`);
     if (kind === 'kill') return node.kill();
     if (kind === 'crashes') return this.#crash(node, event);
