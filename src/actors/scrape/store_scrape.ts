@@ -18,6 +18,8 @@ export interface ScrapeSink {
   readonly isStopping: () => boolean;
   /** The time of the newest scrape that was passed to the router. */
   newestMs?: number;
+  /** Since when the target's new series have been waiting for a series limit to be divided, on the monotonic clock. */
+  deferredSinceMs?: number | undefined;
 }
 
 /** Nobody sends a scrape again, so it must outlast the 30 s in which the others take over the shards of a sick node. */
@@ -27,6 +29,11 @@ const ownerDeadlineMs = 45_000;
  * pile up.
  */
 const movedRetryMs = 120_000;
+/**
+ * Dividing a series limit takes a few seconds, unless there is no leader. This time is for all scrapes of a target together,
+ * so that they do not pile up then.
+ */
+const deferredRetryMs = 20_000;
 const retryPauseMs = 1_000;
 
 export async function storeScrape(
@@ -47,8 +54,12 @@ export async function storeScrape(
   // After a stall, the next scrape may follow at once.
   const isDelayed = (): boolean => ageMs() >= intervalMs / 2 || (sink.newestMs ?? 0) > scrapeMs;
   const wasOvertaken = (): boolean => isRefusedAsOld(batch, outcome) && (hasMoved() || isDelayed());
-  const isPending = (): boolean =>
-    outcome.unavailable > 0 && hasMoved() && !isStopping() && elapsedMs() < movedRetryMs;
+  sink.deferredSinceMs = outcome.isDeferred ? (sink.deferredSinceMs ?? clock.monotonicMs()) : undefined;
+  const deferredUntilMs = (sink.deferredSinceMs ?? 0) + deferredRetryMs;
+  const mayWait = (): boolean =>
+    (hasMoved() && elapsedMs() < movedRetryMs) ||
+    (outcome.isDeferred === true && clock.monotonicMs() < deferredUntilMs);
+  const isPending = (): boolean => outcome.unavailable > 0 && !isStopping() && mayWait();
   for (let isFirst = true; (isFirst && wasOvertaken()) || isPending(); isFirst = false) {
     if (outcome.unavailable > 0) await delay(clock, retryPauseMs);
     outcome = await router.ingest(batch, { kind: 'lateScrape', epoch, lastDeletion });

@@ -28,6 +28,7 @@ export function addOutcome(sum: IngestOutcome, one: AppendOutcome & Partial<Inge
   if (one.firstError !== undefined) sum.firstError ??= one.firstError;
   if (one.unavailableReason !== undefined) sum.unavailableReason = one.unavailableReason;
   if (one.isHeld === true) sum.isHeld = true;
+  if (one.isDeferred === true) sum.isDeferred = true;
   if (one.needsRetry === true) sum.needsRetry = true;
 }
 
@@ -41,7 +42,7 @@ export function countDeferredAsUnavailable(outcome: IngestOutcome): void {
     outcome.limited--;
     outcome.unavailable++;
   }
-  if (outcome.limited < limited) outcome.unavailableReason = whileDividing();
+  if (outcome.limited < limited) [outcome.isDeferred, outcome.unavailableReason] = [true, whileDividing()];
 }
 
 /** The outcome of routing a batch to the owners of its series. */
@@ -49,6 +50,8 @@ export interface IngestOutcome extends AppendOutcome {
   /** Samples whose owner could not be reached in time: to be sent again. */
   unavailable: number;
   unavailableReason?: string;
+  /** Some of the unavailable samples only wait until the nodes have divided a series limit. */
+  isDeferred?: true;
   /** One SampleVerdict per sample of the batch, 255 for a sample whose shard gave none; absent when all are ok. */
   verdicts?: Uint8Array;
   /** An append that timed out may still read the batch, so its columns must not be reused. */

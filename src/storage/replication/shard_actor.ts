@@ -288,7 +288,6 @@ class ShardActor implements Behavior<ReplicaMessage>, LiveReplica {
       // A client resends a request whose response it did not get.
       isRepeated: write.isRepeated || isAcknowledged,
       mayBeOvertaken: mayBeOvertaken(write),
-      mayBeDeferred: isAcknowledged,
       isRuleResult: kind === 'rule',
       encoded: writes.length === 1 ? write.encoded : undefined,
       earlierTotals: options?.earlierTotals,

@@ -53,8 +53,6 @@ export interface AppendOptions {
   readonly isRepeated?: boolean;
   /** The cluster has delayed this write, so newer samples of its series may be those of later writes. They do not put it out of order. */
   readonly mayBeOvertaken?: boolean;
-  /** The sender repeats a write that gets 503, so its new series can wait while the nodes divide a series limit. */
-  readonly mayBeDeferred?: boolean;
   /** Stored totals that the head may lack, keyed by the batch index of each series with deltas. */
   readonly earlierTotals?: ReadonlyMap<number, SeriesColumns> | undefined;
   /**

@@ -91,7 +91,6 @@ export class ShardTime {
       // Merged samples are never out of order, and may carry a higher epoch.
       isRepeated: !merge && options.isRepeated === true,
       mayBeOvertaken: options.mayBeOvertaken === true,
-      mayBeDeferred: options.mayBeDeferred === true,
       mayBeLiveElsewhere: options.mayBeLiveElsewhere,
       isRuleResult: options.isRuleResult === true,
       isReplica: options.isReplica === true,

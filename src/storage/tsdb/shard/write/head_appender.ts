@@ -51,8 +51,6 @@ export interface AdmitRules extends TimeRules {
   readonly isRepeated: boolean;
   /** See AppendOptions. */
   readonly mayBeOvertaken: boolean;
-  /** See AppendOptions. */
-  readonly mayBeDeferred: boolean;
 }
 
 /** What the shard knows beside its head. */
@@ -408,7 +406,7 @@ export class HeadAppender {
       quotas?.add(labels);
       return SampleVerdict.ok;
     }
-    const isDeferred = refusal === whileDividing && rules.mayBeDeferred;
+    const isDeferred = refusal === whileDividing;
     if (isMarker && !isDeferred) return SampleVerdict.duplicate;
     if (this.#refusal === undefined || this.#refusal === whileDividing) this.#refusal = refusal;
     return isDeferred ? SampleVerdict.deferred : SampleVerdict.limited;

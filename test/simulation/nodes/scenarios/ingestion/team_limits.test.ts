@@ -62,6 +62,20 @@ for (const [name, extra, more] of [
       }
     }));
 
+test('below its limit a target loses no sample, although its worker holds a part of the limit', () => {
+  const job = { job_name: 'new', static_configs: [{ targets: ['t:80'], labels: { team: 'new' } }] };
+  const sections = { global: { scrape_interval: '5s' }, scrape_configs: [job] };
+  return RulesScene.run({ nodes: 4, shards: 8, sections, policy: policyOf(400), pace }, async (scene) => {
+    const { cluster } = scene;
+    let scrapes = 0;
+    cluster.targets.expose = () =>
+      ++scrapes > 10 ? '' : Array.from({ length: 350 }, (_, id) => `m{id="${id}"} 1\n`).join('');
+    await cluster.pause(2 * minuteMs);
+    assert.deepEqual(await scene.query('sum(count_over_time(m[5m]))'), ['3500']);
+    assert.deepEqual(await scene.query('count(m)'), []);
+  });
+});
+
 test('a team that replaces its series all the time holds a bounded number in the head of each replica', () => {
   const [max, perScrape] = [300, 100];
   const job = { job_name: 'churn', static_configs: [{ targets: ['t:80'], labels: { team: 'churn' } }] };
