@@ -92,7 +92,11 @@ export class Follower {
       targets().catch(() => undefined),
     ]);
     const theirs = survey.targets.map(
-      ({ job, instance }): Writer => ({ id: targetId(job, instance), isTheirs: true }),
+      ({ job, instance, labelsId }): Writer => ({
+        id: targetId(job, instance),
+        isTheirs: true,
+        labelIds: [labelsId],
+      }),
     );
     const nowMs = Math.floor(clock.nowMs());
     this.#listed.set(url, [...theirs, ...ruleWriters(survey.groups, config)]);

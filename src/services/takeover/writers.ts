@@ -7,6 +7,8 @@ import type { Writer } from './thread/origins.ts';
 /** A change rewrites one of these entries. Each keeps at most `goneMax` writers that have gone. */
 const keys = Array.from({ length: 64 }, (_, i) => `takeover/${i}`);
 const goneMax = 250;
+/** Targets that differ only in other labels than `job` and `instance` are one writer, which keeps this many of their label sets. */
+const labelIdsMax = 256;
 const lifetimeMs = 30 * 86_400_000;
 type Raft = Pick<Consensus, 'keyed' | 'propose'>;
 
@@ -20,7 +22,15 @@ function mergedWriters(known: readonly Writer[], listed: readonly Writer[], nowM
   for (const one of listed) {
     const { goneMs: _, ...before } = all.get(one.id) ?? one;
     const jobs = one.jobs && [...new Set([...(before.jobs ?? []), ...one.jobs])];
-    all.set(one.id, { ...before, ...one, jobs: jobs ?? before.jobs, ...(before.isRead && { isRead: true }) });
+    const labelIds =
+      one.labelIds && [...new Set([...(before.labelIds ?? []), ...one.labelIds])].slice(-labelIdsMax);
+    all.set(one.id, {
+      ...before,
+      ...one,
+      jobs: jobs ?? before.jobs,
+      labelIds: labelIds ?? before.labelIds,
+      ...(before.isRead && { isRead: true }),
+    });
   }
   const gone = [...all.values()].flatMap(({ goneMs }) => goneMs ?? []).sort((a, b) => b - a);
   return [...all.values()].filter(({ goneMs = Infinity }) => goneMs >= (gone[goneMax] ?? 0));

@@ -1,5 +1,5 @@
 /** Tells Prometheus' scrapes and rule results from the samples that were pushed to it, by the timestamps of their writer. */
-import { isStaleAt, type SeriesColumns } from '../../../lib/model/index.ts';
+import { isStaleAt, type Labels, type SeriesColumns } from '../../../lib/model/index.ts';
 import type { Range } from '../machine/state.ts';
 import { has, type Origin } from './seam.ts';
 
@@ -9,6 +9,8 @@ export interface Writer {
   readonly id: string;
   readonly isTheirs?: true;
   readonly goneMs?: number;
+  /** The `labelsId` of each of Prometheus' targets that has had this `job` and `instance`. */
+  readonly labelIds?: readonly number[] | undefined;
   /** The jobs of a target whose series have other `job` or `instance` labels than itself, as with `honor_labels`. */
   readonly jobs?: readonly string[] | undefined;
   /** False while a target with `honor_labels` has never been up here, so that its jobs are unknown. */
@@ -30,10 +32,32 @@ export interface SeamSettings extends Pick<Origin, 'beganMs' | 'heldFromMs'> {
 }
 
 export const targetId = (job = '', instance = ''): string => `${job}\n${instance}`;
+export const labelsId = (labels: Labels): number => labels.withoutMetricName().hashWords().low;
 /** The groups start a moment after the takeover, and Prometheus' results fill the steps in between. */
 const ruleStartMs = 5_000;
 /** A series that may have been pushed never ends. */
 const endless = { beganMs: Infinity, endMs: Infinity };
+
+type Up = Pick<SeriesColumns, 'labels' | 'timestamps'>;
+
+/**
+ * Divides the `up` series with a target's `job` and `instance` into its scrapes and those of other servers, which have pushed
+ * them with further labels. If none is known as its own, all count as scrapes.
+ */
+function withUps(writer: Writer, all: readonly Up[] = []) {
+  const isListed = ({ labels }: Up): boolean => writer.labelIds?.includes(labelsId(labels)) === true;
+  const hasListed = all.some(isListed);
+  const { own = [], pushed = [] } = Object.groupBy(all, (up) =>
+    hasListed && !isListed(up) ? 'pushed' : 'own',
+  );
+  const senders = pushed.map(({ labels }) => [...labels.withoutMetricName()]);
+  return {
+    ...writer,
+    ups: own.map(({ timestamps }) => timestamps),
+    isOfSender: (labels: Labels): boolean =>
+      senders.some((pairs) => pairs.every(([name, value]) => labels.get(name) === value)),
+  };
+}
 
 /** `all` has the series of one period, in which `up` has the timestamps of each scrape. A pushed series has no origin. */
 export function originsIn(
@@ -41,14 +65,18 @@ export function originsIn(
   settings: SeamSettings,
 ): (series: SeriesColumns) => Origin | undefined {
   const { families, scrapedJobs, listedFromMs, beganMs, takenOverMs, heldFromMs, covered } = settings;
-  const byId = new Map(settings.writers.map((one) => [one.id, { ...one, ups: [] as Float64Array[] }]));
+  const idOf = ({ labels }: Up): string => targetId(labels.get('job'), labels.get('instance'));
+  const upsById = Map.groupBy(
+    Iterator.from(all)
+      .filter(({ labels }) => labels.metricName === 'up')
+      .map(({ labels, timestamps }): Up => ({ labels, timestamps: timestamps.slice() })),
+    idOf,
+  );
+  const byId = new Map(settings.writers.map((one) => [one.id, withUps(one, upsById.get(one.id))]));
   const byMetric = Map.groupBy(
     settings.writers.flatMap(({ rule }) => rule ?? []),
     ({ metric }) => metric,
   );
-  const targetOf = ({ labels }: SeriesColumns) =>
-    byId.get(targetId(labels.get('job'), labels.get('instance')));
-  for (const one of all) if (one.labels.metricName === 'up') targetOf(one)?.ups.push(one.timestamps.slice());
   // The scrapes that can have stored a series of a job under other labels than their target's. Null stands for any job.
   const byJob = new Map<string | null, Float64Array[]>();
   for (const { jobs = [], isRead, ups } of byId.values())
@@ -73,8 +101,8 @@ export function originsIn(
       isStaleAt(series, i) || (i === times.length - 1 && ms >= heldFromMs);
     const isFrom = (ups: Float64Array[], isAsked = (_: number) => true): boolean =>
       times.every((ms, i) => !isAsked(ms) || ups.some((up) => has(up, ms)) || isExcused(ms, i));
-    const [target, family] = [targetOf(series), name.replace(/_(bucket|count|sum|total)$/, '')];
-    const isDescribed = families?.has(name) || families?.has(family);
+    const [target, family] = [byId.get(idOf(series)), name.replace(/_(bucket|count|sum|total)$/, '')];
+    const isDescribed = (families?.has(name) || families?.has(family)) && !target?.isOfSender(series.labels);
     // A series may have been backfilled or pushed before its target's first scrape, or after its last.
     const fromMs = isDescribed || !target?.ups[0] ? 0 : Math.min(...target.ups.map((up) => up[0] ?? 0));
     const isProduced = (ms: number): boolean => ms >= fromMs && ms <= (target?.goneMs ?? ms);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { seededRandom } from '../../../lib/base/index.ts';
 import { Labels, type SeriesColumns, setStaleNaN } from '../../../lib/model/index.ts';
 import { overlapMs, type Range } from '../machine/state.ts';
-import { originsIn, type SeamSettings, targetId } from './origins.ts';
+import { labelsId, originsIn, type SeamSettings, targetId } from './origins.ts';
 import { choose } from './seam.ts';
 
 const every = (intervalMs: number, fromMs: number, toMs: number): number[] =>
@@ -18,6 +18,8 @@ interface Case extends Partial<SeamSettings> {
   readonly labels?: Record<string, string>;
   /** The timestamps of the target's `up`. By default they are those of the series. */
   readonly ups?: readonly number[];
+  /** The timestamps of an `up` that was pushed with the series' labels. */
+  readonly pushedUps?: readonly number[];
   readonly range?: Range;
   readonly staleMs?: number;
 }
@@ -48,7 +50,9 @@ function imported(theirs: readonly number[], stored: readonly number[], given: C
     heldFromMs: Infinity,
     ...given,
   };
-  const origin = originsIn([seriesOf(ups, { __name__: 'up' })], settings)(series);
+  const all = [seriesOf(ups, { __name__: 'up' })];
+  if (given.pushedUps) all.push(seriesOf(given.pushedUps, { ...labels, __name__: 'up' }));
+  const origin = originsIn(all, settings)(series);
   if (origin === undefined) return [...series.timestamps];
   const { picks, marker } = choose(series, within(stored, overlapMs), origin, range);
   return picks.map((at, i) => (i === marker ? -1 : 1) * (series.timestamps[at] as number));
@@ -113,6 +117,14 @@ test('pushed samples are imported whole, whatever their labels, also if a sender
     );
   const moved = imported(ups, [], { takenOverMs: 0, writers: [{ ...target, goneMs: 860_000 }] });
   assert.deepEqual(moved, [870_000, 900_000], 'an agent has taken the place of the target');
+});
+
+test("another Prometheus' series are pushed ones, although a target has their job, instance and metric", () => {
+  const [theirs, ups] = [every(30_000, 1, 900_000), every(30_000, 0, 900_000)];
+  const writers = [{ ...target, labelIds: [labelsId(Labels.fromRecord({ job: 'app', instance: 'a' }))] }];
+  const common = { ups, writers, families: new Set(['m']), takenOverMs: 100_000 };
+  assert.deepEqual(imported(theirs, [], { ...common, labels: { site: 'edge' }, pushedUps: theirs }), theirs);
+  assert.deepEqual(imported(ups, [45_000], common), [0, 30_000]);
 });
 
 test('a series that was backfilled before its target was first scraped still ends', () => {

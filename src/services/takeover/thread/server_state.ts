@@ -1,8 +1,9 @@
 /** Reads a Prometheus' targets, rules and size from its HTTP API. */
 import type { CopiedRule } from '../../../alerts/state/index.ts';
 import { SourceError, type SourceServer, serverConfigOf } from '../../../bulk/migrate/index.ts';
-import { parseFloatText } from '../../../lib/model/index.ts';
+import { Labels, parseFloatText } from '../../../lib/model/index.ts';
 import type { Intake } from '../machine/state.ts';
+import { labelsId } from './origins.ts';
 
 /** The out-of-order window of a server that does not show its configuration. Nothing but the retention limits it. */
 const unknownWindowMs = Number.MAX_SAFE_INTEGER;
@@ -26,7 +27,7 @@ export interface SourceGroup {
 }
 
 export interface Survey {
-  readonly targets: readonly SourceTarget[];
+  readonly targets: readonly (SourceTarget & { readonly labelsId: number })[];
   readonly groups: readonly SourceGroup[];
   readonly rules: readonly { readonly group: string; readonly name: string }[];
   readonly hasAlertmanager: boolean;
@@ -102,19 +103,21 @@ export async function startedMsOf(server: Server, signal: AbortSignal): Promise<
 interface ListedTarget {
   readonly scrapePool: string;
   readonly health: string;
-  readonly labels: Partial<Texts>;
+  readonly labels: Texts;
 }
 
 /** A pod's discovered labels take kilobytes. */
-const neededOf = ({ scrapePool, health, labels: { job, instance } = {} }: Partial<ListedTarget>) => ({
+const neededOf = ({ scrapePool, health, labels = {} }: Partial<ListedTarget>) => ({
   scrapePool,
+  job: labels['job'] ?? '',
+  instance: labels['instance'] ?? '',
   health,
-  labels: { job, instance },
+  labelsId: labelsId(Labels.fromRecord(labels)),
 });
 
 export async function surveyOf(server: Server, signal: AbortSignal): Promise<Survey> {
   const { activeTargets } = (await server.data('/api/v1/targets', { state: 'active' }, signal, neededOf)) as {
-    activeTargets: readonly ListedTarget[];
+    activeTargets: Survey['targets'];
   };
   const groups = await groupsOf(server, { exclude_alerts: 'true' }, signal);
   const build = (await server.data('/api/v1/status/buildinfo', {}, signal)) as Partial<Texts>;
@@ -122,12 +125,7 @@ export async function surveyOf(server: Server, signal: AbortSignal): Promise<Sur
     isVersion2: isVersion2(build),
     hasAlertmanager: await hasAlertmanager(server, signal),
     rules: groups.flatMap(({ name: group, rules }) => rules.map(({ name }) => ({ group, name }))),
-    targets: activeTargets.map(({ scrapePool, health, labels: { job = '', instance = '' } }) => ({
-      scrapePool,
-      job,
-      instance,
-      health,
-    })),
+    targets: activeTargets,
     groups: groups.map(({ file, name, interval, rules }) => ({
       file,
       name,

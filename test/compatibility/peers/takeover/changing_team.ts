@@ -27,7 +27,7 @@ export interface Target {
 }
 
 interface Sender {
-  readonly labels: Labels;
+  readonly series: readonly Labels[];
   isRunning: boolean;
   /** The share of its samples that go to the cluster, once senders may move. */
   readonly movedShare: number;
@@ -126,6 +126,10 @@ export class ChangingTeam {
       this.#addSender({ __name__: 'up', job: 'app', instance: this.#name('far') }),
     'sender with the labels of a target': () =>
       this.#addSender({ __name__: this.#name('derived'), job: 'app', instance: 'steady' }),
+    'another Prometheus with the same target': () => {
+      const labels = { job: 'app', instance: 'steady', version: '1', site: this.#name('edge') };
+      this.#addSender(...['up', 'stamped_by'].map((__name__) => ({ __name__, ...labels })));
+    },
     'sender of a recorded metric': () =>
       this.#addSender({ __name__: 'job:up:count', job: this.#name('far') }),
     'end of a sender': () => {
@@ -136,7 +140,7 @@ export class ChangingTeam {
       const labels = Labels.fromRecord({ __name__: 'backlog', job: 'app', instance: this.#name('far') });
       const firstMs = Date.now() - (10 + this.#random.below(600)) * 60_000;
       const times = Array.from({ length: 20 }, (_, i) => firstMs + 15_000 * i);
-      return this.#push('prometheus', labels, times);
+      return this.#push('prometheus', [labels], times);
     },
   };
 
@@ -144,9 +148,9 @@ export class ChangingTeam {
   async send(random: Random): Promise<void> {
     const running = this.#senders.filter(({ isRunning }) => isRunning);
     await Promise.all(
-      running.map(({ labels, movedShare }) => {
+      running.map(({ series, movedShare }) => {
         const isMoved = this.hasMovedSenders || (this.hasSwitched && random.next() < movedShare);
-        return this.#push(isMoved ? 'cluster' : 'prometheus', labels, [Date.now()]);
+        return this.#push(isMoved ? 'cluster' : 'prometheus', series, [Date.now()]);
       }),
     );
   }
@@ -177,18 +181,18 @@ export class ChangingTeam {
     for (const system of this.#reached) if (target !== undefined) target.removedMs[system] = Date.now();
   }
 
-  #addSender(labels: Record<string, string>): void {
+  #addSender(...all: Record<string, string>[]): void {
     const movedShare = this.#pick([0, 0.5, 1]) as number;
     this.#senders.push({
-      labels: Labels.fromRecord({ __name__: 'pushed', ...labels }),
+      series: all.map((labels) => Labels.fromRecord({ __name__: 'pushed', ...labels })),
       isRunning: true,
       movedShare,
     });
   }
 
-  async #push(system: System, labels: Labels, times: readonly number[]): Promise<void> {
+  async #push(system: System, series: readonly Labels[], times: readonly number[]): Promise<void> {
     const batch = new WriteBatchBuilder();
-    for (const timeMs of times) batch.add(labels, timeMs, 1);
+    for (const labels of series) for (const timeMs of times) batch.add(labels, timeMs, 1);
     const urls = this.urls[system];
     const isStored = await fetch(`${urls[Date.now() % urls.length]}/api/v1/write`, {
       method: 'POST',
@@ -199,7 +203,7 @@ export class ChangingTeam {
       ({ ok }) => ok,
       () => false,
     );
-    if (isStored) this.pushed.getOrInsert(labels, []).push(...times);
+    if (isStored) for (const labels of series) this.pushed.getOrInsert(labels, []).push(...times);
   }
 
   #respond(...[incoming, response]: Parameters<RequestListener>): void {

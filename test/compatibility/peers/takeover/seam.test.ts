@@ -48,7 +48,7 @@ async function* scrapeFaults(
   team: ChangingTeam,
   takenOverMs: number,
 ): AsyncGenerator<string> {
-  const all = await stored(node, '{__name__=~".+_by"}');
+  const all = await stored(node, '{__name__=~".+_by",site=""}');
   for (const { metric, times, values } of all) {
     const name = JSON.stringify(metric);
     if (stepsOf(values).some((step) => step < 0)) yield `doubled: ${name} ${values.join('')}`;
@@ -58,7 +58,7 @@ async function* scrapeFaults(
       metric['__name__'] === 'honored_by' ? 0 : (times[values.lastIndexOf(scrapers.prometheus)] ?? 0);
     if (lastMs > takenOverMs) yield `imported after the takeover: ${name}`;
   }
-  const ups = await stored(node, 'up');
+  const ups = await stored(node, 'up{site=""}');
   for (const { instance, groups = [], addedMs, removedMs } of team.targets) {
     const timesIn = (some: Stored[]): number[] =>
       some.flatMap(({ metric, times }) => (metric['instance'] === instance ? times : [])).sort();
