@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { stringify } from 'yaml';
-import { seededRandom, shuffle, systemClock } from '../../lib/base/index.ts';
+import { limitInputs, seededRandom, shuffle, systemClock } from '../../lib/base/index.ts';
 import { cpuMs } from '../../lib/base/testing/measure.ts';
 import { BadTargetsError } from './errors.ts';
 import { type GroupList, parseGroupList, readGroupList } from './group_list.ts';
@@ -17,6 +17,18 @@ test('a key that is given twice is refused at its line', () => {
         error instanceof BadTargetsError && new RegExp(`^line ${line}, column \\d+: key`).test(error.message),
     );
   }
+});
+
+test('a long list is read in pieces, and not as a whole to find its mistake if that would not fit', (context) => {
+  limitInputs(20e6);
+  context.after(() => limitInputs(Infinity));
+  const list = (count: number) => Array.from({ length: count }, (_, i) => `- targets: [host${i}]\n`).join('');
+  assert.equal(parseGroupList(list(4_000), 'yaml').length, 4_000);
+  assert.throws(
+    () => parseGroupList(`- target: []\n${list(4_000)}`, 'yaml'),
+    /a mistake .* than 20000000 bytes/,
+  );
+  assert.throws(() => parseGroupList(`- targets: [${'a,'.repeat(170_000)}]`, 'yaml'), /than 20000000 bytes/);
 });
 
 test('a broken text and one that nests without end are refused', () => {

@@ -78,16 +78,17 @@ function* listSteps<Group>(
   last?: GroupList<Group>,
 ): Steps<GroupList<Group>> {
   function* parse(list: string, isWhole: boolean, budget: InputBudget): Steps<Group[]> {
+    const counted = (listed: ListedGroup): Group => {
+      budget.take(bytesOf.group + listed.targets.length * bytesOf.target);
+      return toGroup(listed);
+    };
     // YAML values are slices of their text. Without a copy, each version of a file would live as long as one of its groups.
     if (syntax === 'yaml')
-      return (isWhole ? parseYamlGroups(list) : yield* yamlGroupSteps(structuredClone(list))).map(toGroup);
+      return (isWhole ? parseYamlGroups(list) : yield* yamlGroupSteps(structuredClone(list))).map(counted);
     const groups: Group[] = [];
     // A piece's JSON is garbage once its groups are built, so it has a budget of its own.
     checkJson(list, new InputBudget(budget.subject), { copies: 4 });
-    yield* jsonSteps(list, (listed) => {
-      budget.take(bytesOf.group + listed.targets.length * bytesOf.target);
-      groups.push(toGroup(listed));
-    });
+    yield* jsonSteps(list, (listed) => void groups.push(counted(listed)));
     return groups.slice();
   }
   function* read(pieces: Iterable<string>, isWhole: boolean): Steps<GroupList<Group>> {

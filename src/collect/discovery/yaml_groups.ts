@@ -1,5 +1,5 @@
 /** Target groups in YAML. The parser cannot pause, so it gets a long list of addresses in runs. */
-import type { Steps } from '../../lib/base/index.ts';
+import { InputBudget, type Steps } from '../../lib/base/index.ts';
 import { ConfigError, decodeYaml } from '../../lib/config/index.ts';
 import { Labels } from '../../lib/model/index.ts';
 import { staticGroups } from './config/basic.ts';
@@ -16,9 +16,14 @@ const blockRun = /^( +)- .+\r?\n(?:\1- .+\r?\n){199}(?=\1- )/gm;
 const flowRun = /(?<=[[,])(?:[^,[\]{}#]+,){200}/g;
 const mark = 'torchring-run-';
 const wholeLengthMax = 32_768;
+/** The parser's tokens and nodes take this much memory. */
+const bytesPerCharacter = 250;
 
-/** Throws BadTargetsError. */
+/** Throws BadTargetsError or InputLimitError. */
 export function parseYamlGroups(text: string): ListedGroup[] {
+  new InputBudget('a list with a mistake or an anchor, or one of its groups,').take(
+    bytesPerCharacter * text.length,
+  );
   try {
     return decodeYaml(text, staticGroups, { file: '' }).value.map(({ targets, labels }) => ({
       targets: targets.map((address) => Labels.fromRecord({ [addressLabel]: address })),
