@@ -257,7 +257,7 @@ async function expectOwnMonitoring({ replicas }: Scene): Promise<void> {
   const dashboard = await field('configmap/kps-kube-prometheus-stack-torchring', '.data.torchring\\.json');
   assert.match(JSON.parse(dashboard).title, /Torchring/);
   const status = await kubectl('exec', `${statefulSet}-0`, '--', 'torchring', 'cluster', 'status');
-  assert.equal(/Prometheus' files.*/.exec(status)?.[0].match(/B on /g)?.length, replicas, status);
+  assert.equal(/Prometheus' files are kept.*/.exec(status)?.[0].match(/B on /g)?.length, replicas, status);
 }
 
 async function pageForIncident({ team }: Scene): Promise<void> {
