@@ -78,6 +78,12 @@ function scaledAgain(values: Float64Array, from: number, to: number): ScaledPlan
 
 const reused = new ByteReader(new Uint8Array(0));
 
+/** Whether all values of the column at `bytes[at]` are the first of `words`. Such a column is the same for any number of them. */
+export function isConstantOf(bytes: Uint8Array, at: number, words: Uint32Array): boolean {
+  const cursor = reused.moveTo(bytes, at);
+  return cursor.u8() === kindConstant && cursor.u32() === words[0] && cursor.u32() === words[1];
+}
+
 /**
  * Decodes `count` values at `bytes[at]` into `out[outAt, outAt + count)` and returns the offset after them. Throws
  * ByteFormatError for bytes that can't be a column; what is in `out` is then undefined. `outWords` are all words of

@@ -8,7 +8,9 @@ import { ColumnArena } from '../block/read/column_arena.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';
-import { type SeriesPage, tailSamples } from './series_page.ts';
+import { SampleColumn } from './sample_column.ts';
+import type { SeriesPage } from './series_page.ts';
+import type { Tails } from './tails.ts';
 import { blockHeaderBytes } from './time_columns.ts';
 
 /** The size of the header that precedes a chunk's values; see sample_chunks.ts. */
@@ -55,30 +57,10 @@ class Chain {
   }
 }
 
-/** The timestamps of a series' tail: its newest samples, which are not compressed yet. */
-class TailTimes {
-  baseMs = 0;
-  count = 0;
-  readonly deltas = new Uint32Array(tailSamples);
-
-  set(page: SeriesPage, i: number, count: number): void {
-    this.baseMs = page.tailBaseMs[i] as number;
-    this.count = count;
-    for (let k = 0; k < count; k++) this.deltas[k] = page.tailDeltas[i * tailSamples + k] as number;
-  }
-
-  equals(page: SeriesPage, i: number, count: number): boolean {
-    if (this.count !== count) return false;
-    if (count > 0 && this.baseMs !== page.tailBaseMs[i]) return false;
-    const at = i * tailSamples;
-    for (let k = 0; k < count; k++) if (this.deltas[k] !== page.tailDeltas[at + k]) return false;
-    return true;
-  }
-}
-
 /** Reused across selections: call `begin`, then `read` for each series. */
 export class ChunkReader {
   readonly #slab: ChunkSlab;
+  readonly #tails: Tails;
   #wanted: Wanted = { fromMs: 0, toMs: 0 };
   #arena = new ColumnArena();
   /** Chunks before the one that covers this time are skipped. */
@@ -86,7 +68,10 @@ export class ChunkReader {
   /** `#known` has the previous series' chunks, and `#chain` the current one's. */
   #known = new Chain();
   #chain = new Chain();
-  readonly #tail = new TailTimes();
+  /** The address and number of the previous series' times in its tail, or zeros if none of them is wanted. */
+  #tailTimes = 0;
+  #tailCount = 0;
+  readonly #tail = new SampleColumn();
   /** All times of the chain and the tail. */
   #allTimes = new Float64Array(512);
   #values = new Float64Array(512);
@@ -105,8 +90,9 @@ export class ChunkReader {
   times: Float64Array = new Float64Array(0);
   values: Float64Array = new Float64Array(0);
 
-  constructor(slab: ChunkSlab) {
+  constructor(slab: ChunkSlab, tails: Tails) {
     this.#slab = slab;
+    this.#tails = tails;
   }
 
   /** Starts a selection. Its result columns are allocated from `arena`. */
@@ -125,14 +111,22 @@ export class ChunkReader {
   read(page: SeriesPage, i: number): boolean {
     const tailCount = page.tailCount[i] as number;
     if (tailCount === 0 || page.newestMs(i) < this.#wanted.fromMs) return false;
-    const tailMs = page.tailBaseMs[i] as number;
-    if (tailMs <= this.#instantMs) return this.#readNewest(page, i, tailCount);
+    // Most instant queries are for the current time, whose sample is the newest, or else in the tail.
+    if (page.newestMs(i) <= this.#instantMs) return this.#takeInstant(page.newestTimes, page.newestWords, i);
+    const tailMs = this.#tails.firstMs(page, i);
+    if (tailMs <= this.#instantMs) return this.#readInstant(page, i);
     this.#walk(page, i, tailMs);
     const fromTail = tailMs <= this.#wanted.toMs ? tailCount : 0;
-    const isKnown = !this.#isNew && this.#tail.equals(page, i, fromTail) && this.#hasKnownBlocks();
-    if (!isKnown) {
-      this.#tail.set(page, i, fromTail);
-      this.#findTimes();
+    const tailTimes = fromTail === 0 ? 0 : (page.tailTimes[i] as number);
+    if (
+      this.#isNew ||
+      tailTimes !== this.#tailTimes ||
+      fromTail !== this.#tailCount ||
+      !this.#hasKnownBlocks()
+    ) {
+      this.#tailTimes = tailTimes;
+      this.#tailCount = fromTail;
+      this.#findTimes(page, i);
       this.#isNew = false;
     }
     const read = this.#chain;
@@ -143,20 +137,24 @@ export class ChunkReader {
     return true;
   }
 
-  /** Most instant queries are for the current time, whose sample is in the tail, so no chunk is read. */
-  #readNewest(page: SeriesPage, i: number, tailCount: number): boolean {
-    const tailMs = page.tailBaseMs[i] as number;
-    let at = i * tailSamples + tailCount - 1;
-    while (tailMs + (page.tailDeltas[at] as number) > this.#instantMs) at--;
-    const timeMs = tailMs + (page.tailDeltas[at] as number);
+  #readInstant(page: SeriesPage, i: number): boolean {
+    const tail = this.#tail;
+    tail.clear();
+    this.#tails.read(page, i, tail);
+    let at = tail.count - 1;
+    while ((tail.times[at] as number) > this.#instantMs) at--;
+    return this.#takeInstant(tail.times, tail.words, at);
+  }
+
+  #takeInstant(times: Float64Array, words: Uint32Array, at: number): boolean {
+    const timeMs = times[at] as number;
     if (timeMs < this.#wanted.fromMs) return false;
     if (timeMs !== this.#instantTimes?.[0]) {
       this.#instantTimes = this.#arena.take(1);
       this.#instantTimes[0] = timeMs;
     }
     this.times = this.#instantTimes as Float64Array;
-    this.values =
-      this.#arena.constant(page.tailWords, at, at + 1, 1) ?? this.#arena.copied(page.tailWords, at, at + 1);
+    this.values = this.#arena.constant(words, at, at + 1, 1) ?? this.#arena.copied(words, at, at + 1);
     // `times` no longer belongs to the known chain.
     this.#isNew = true;
     return true;
@@ -201,10 +199,9 @@ export class ChunkReader {
   }
 
   /** Decodes the times of the chain and the tail, and finds out which are wanted. */
-  #findTimes(): void {
+  #findTimes(page: SeriesPage, i: number): void {
     const { length, blocks, firstMs, counts } = this.#chain;
-    const tail = this.#tail;
-    let total = tail.count;
+    let total = this.#tailCount;
     for (let k = 0; k < length; k++) total += counts[k] as number;
     if (total > this.#allTimes.length) {
       this.#allTimes = new Float64Array(total * 2);
@@ -222,7 +219,7 @@ export class ChunkReader {
       const first = firstMs[k] as number;
       for (const end = at + count; at < end; at++) times[at] = (times[at] as number) + first;
     }
-    for (let k = 0; k < tail.count; k++) times[at++] = tail.baseMs + (tail.deltas[k] as number);
+    if (this.#tailCount > 0) this.#tails.readTimes(page, i, times, at);
     this.#cut(total);
   }
 
@@ -272,11 +269,7 @@ export class ChunkReader {
       }
       at += count;
     }
-    const tailAt = i * tailSamples * 2;
-    for (let word = 0; at < to; at++) {
-      words[at * 2] = page.tailWords[tailAt + word++] as number;
-      words[at * 2 + 1] = page.tailWords[tailAt + word++] as number;
-    }
+    if (at < to) this.#tails.readValues(page, i, to - at, words, at * 2);
     const picks = this.#picks;
     const count = picks?.length ?? to - from;
     this.values =

@@ -12,19 +12,26 @@
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { chunkHeaderBytes } from './chunk_reader.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';
+import { SampleColumn } from './sample_column.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
+import type { Tails } from './tails.ts';
 import type { EncodedTimes, TimeColumns } from './time_columns.ts';
+
+/** A tail on its way to or from bytes. */
+const tail = new SampleColumn();
 
 /** Writes one part after another. Between `begin` and `finish` no sample may come or go. */
 export class ChunkSnapshotWriter {
   readonly #slab: ChunkSlab;
   readonly #times: TimeColumns;
+  readonly #tails: Tails;
   /** Addresses of the part's columns of times, with their numbers. */
   readonly #numbers = new Map<number, number>();
 
-  constructor(slab: ChunkSlab, times: TimeColumns) {
+  constructor(slab: ChunkSlab, times: TimeColumns, tails: Tails) {
     this.#slab = slab;
     this.#times = times;
+    this.#tails = tails;
   }
 
   begin(): void {
@@ -54,7 +61,9 @@ export class ChunkSnapshotWriter {
     into.varint(full);
     into.u8(page.shortTails[i] as number);
     for (const chunk of chunks) this.#writeChunk(chunk, into);
-    writeTail(page, i, into);
+    tail.clear();
+    this.#tails.read(page, i, tail);
+    writeTail(into);
   }
 
   #writeChunk(chunk: number, into: ByteWriter): void {
@@ -80,13 +89,15 @@ export class ChunkSnapshotWriter {
 export class ChunkSnapshotReader {
   readonly #slab: ChunkSlab;
   readonly #times: TimeColumns;
+  readonly #tails: Tails;
   readonly #columns: EncodedTimes[] = [];
   /** Addresses of those columns that a series had, each with a use of its own until the part ends. */
   #addresses: number[] = [];
 
-  constructor(slab: ChunkSlab, times: TimeColumns) {
+  constructor(slab: ChunkSlab, times: TimeColumns, tails: Tails) {
     this.#slab = slab;
     this.#times = times;
+    this.#tails = tails;
   }
 
   begin(reader: ByteReader): void {
@@ -123,7 +134,9 @@ export class ChunkSnapshotReader {
       if (k === full) page.lastFullChunk[i] = chunk;
       previous = chunk;
     }
-    return samples + readTail(page, i, reader);
+    readTail(reader);
+    this.#tails.fill(page, i, tail, 0);
+    return samples + tail.count;
   }
 
   #readChunk(number: number, values: Uint8Array): number {
@@ -160,22 +173,21 @@ function copyBytes(from: Uint8Array, at: number, length: number, into: ByteWrite
   for (let k = 0; k < length; k++) bytes[start + k] = from[at + k] as number;
 }
 
-function writeTail(page: SeriesPage, i: number, into: ByteWriter): void {
-  const count = page.tailCount[i] as number;
-  const at = i * tailSamples;
+function writeTail(into: ByteWriter): void {
+  const { times, words, count } = tail;
+  const firstMs = times[0] as number;
   into.u8(count);
-  into.f64(page.tailBaseMs[i] as number);
-  into.raw(page.deltaBytes.subarray(at * 4, (at + count) * 4));
-  into.raw(page.valueBytes.subarray(at * 8, (at + count) * 8));
+  into.f64(firstMs);
+  for (let k = 0; k < count; k++) into.u32((times[k] as number) - firstMs);
+  for (let k = 0; k < count * 2; k++) into.u32(words[k] as number);
 }
 
-function readTail(page: SeriesPage, i: number, reader: ByteReader): number {
+function readTail(reader: ByteReader): void {
+  const { times, words } = tail;
   const count = reader.u8();
   if (count === 0 || count > tailSamples) throw new ByteFormatError(`a tail of ${count} samples`);
-  page.tailBaseMs[i] = reader.f64();
-  const at = i * tailSamples;
-  page.deltaBytes.set(reader.raw(count * 4), at * 4);
-  page.valueBytes.set(reader.raw(count * 8), at * 8);
-  page.tailCount[i] = count;
-  return count;
+  const firstMs = reader.f64();
+  for (let k = 0; k < count; k++) times[k] = firstMs + reader.u32();
+  for (let k = 0; k < count * 2; k++) words[k] = reader.u32();
+  tail.count = count;
 }

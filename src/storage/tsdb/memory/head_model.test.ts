@@ -90,6 +90,7 @@ const burst = fc.record({
   start,
   step: fc.constantFrom(1, 1, 2, 2, 5, 2 ** 33),
   count: fc.integer({ min: 1, max: 150 }),
+  changeEvery: fc.constantFrom(7, 40, 1000),
 });
 /** As a copy of the shard brings them. */
 const merge = fc.record({
@@ -245,7 +246,7 @@ class Pair {
       const newest = Math.max(0, ...one.samples.keys());
       for (let k = 1; k <= step.count; k++) {
         const t = newest + k * step.step;
-        const code = k % 7 === 0 ? (step.value + 1) % bitPatterns.length : step.value;
+        const code = k % step.changeEvery === 0 ? (step.value + 1) % bitPatterns.length : step.value;
         if (Number.isSafeInteger(t)) this.append(one, t, code, step.epoch, step.start, false);
       }
     } else if (step.kind === 'cut' || step.kind === 'outOfOrderCut') {

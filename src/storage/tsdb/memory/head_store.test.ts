@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
-import { Labels, Matcher, MatchType, SymbolTable } from '../../../lib/model/index.ts';
+import { Labels, Matcher, MatchType, SymbolTable, setStaleNaN } from '../../../lib/model/index.ts';
 import { labelSetsOf } from '../testing/labels_of.ts';
 import { type HeadOptions, HeadStore } from './head_store.ts';
 import { Verdict } from './verdict.ts';
@@ -187,19 +187,45 @@ test('series that came at once are not compressed at once: each scrape has its s
   const head = newHead();
   // One series on each of the default 32 shards, so a tail of 16 samples is full for two of them at each scrape.
   const refs = Array.from({ length: 32 }, (_, shard) => head.ref(shard, series(shard)));
+  const compressed = (): number => head.memory().chunksLive - head.memory().tails;
   const compressedByScrape = Array.from(
     { length: 49 },
     (_, scrape) =>
       refs.filter((ref) => {
-        const before = head.memory().chunksLive;
+        const before = compressed();
         assert.equal(
           head.append(ref, scrape * 15_000, Float64Array.of(Math.sqrt(scrape + ref + 2)), 0),
           Verdict.ok,
         );
-        return head.memory().chunksLive !== before;
+        return compressed() !== before;
       }).length,
   );
   assert.deepEqual(compressedByScrape, [0, ...Array(48).fill(2)]);
+});
+
+test("a target's series share their times, and its constants need no buffer, also through an outage", () => {
+  const head = newHead();
+  const refs = Array.from({ length: 1_000 }, (_, i) => head.ref(0, series(i)));
+  const values = new Float64Array(refs.length);
+  let scrapes = 0;
+  const scrape = (): void => {
+    const timeMs = 15_000 * scrapes + (scrapes++ % 3);
+    for (const [i, ref] of refs.entries()) assert.equal(head.append(ref, timeMs, values, i), Verdict.ok);
+  };
+  const fill = (): void => {
+    for (const i of refs.keys()) values[i] = i < 100 ? i + scrapes : i;
+  };
+  for (let outage = 0; outage < 2; outage++) {
+    for (let k = 0; k < 50; k++) {
+      fill();
+      scrape();
+    }
+    assert.equal(head.memory().tails, 100 * 128 + 80 * (1 + outage));
+    if (outage === 0) assert.ok(head.memory().chunksLive < 900 * 48 + 100 * 300);
+    for (const i of refs.keys()) setStaleNaN(values, i);
+    scrape();
+    assert.ok(head.memory().tails <= 100 * 128 + 2 * 80);
+  }
 });
 
 test('series stay in rows after a change of epoch, and each sample keeps its own', () => {

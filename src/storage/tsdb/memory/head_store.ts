@@ -41,8 +41,10 @@ import { HeadSamples } from './head_samples.ts';
 import { HeadSnapshots } from './head_snapshot.ts';
 import { OutOfOrderIntake } from './out_of_order_intake.ts';
 import { SampleColumn, type SampleView } from './sample_column.ts';
-import { pageMask, SeriesExtra, type SeriesPage, tailSamples } from './series_page.ts';
+import { pageMask, SeriesExtra, type SeriesPage } from './series_page.ts';
+import { pageSeriesBytes } from './series_table.ts';
 import { Cell, cellBits } from './shard_table.ts';
+import { bufferBytes } from './tails.ts';
 import { Verdict } from './verdict.ts';
 
 const decoded = new RowBuilder();
@@ -86,9 +88,10 @@ export interface HeadMemory {
   readonly pairs: number;
   readonly postings: number;
   readonly symbols: number;
-  /** Compressed samples: slabs as a whole, and what of them is in use. */
+  /** The slabs of all samples, what is in use of them, and the tails' part of that. */
   readonly chunksHeld: number;
   readonly chunksLive: number;
+  readonly tails: number;
 }
 
 const defaultBlockRangeMs = 2 * 3_600_000;
@@ -487,8 +490,11 @@ export class HeadStore {
     return this.#flushing.dropShard(shard);
   }
 
+  /** The memory that dropped shards have left, and that new series would reuse. */
   get vacatedBytes(): number {
-    return this.#index.series.vacatedBytes;
+    const { vacatedSlots } = this.#index.series;
+    const { heldBytes, liveBytes } = this.#samples.chunks.memory;
+    return vacatedSlots * pageSeriesBytes + Math.min(vacatedSlots * bufferBytes, heldBytes - liveBytes);
   }
 
   /**
@@ -542,7 +548,7 @@ export class HeadStore {
   }
 
   memory(): HeadMemory {
-    const { heldBytes, liveBytes } = this.#samples.chunks.memory;
+    const { heldBytes, liveBytes, tailBytes } = this.#samples.chunks.memory;
     return {
       series: this.#index.series.heldBytes + this.#index.table.heldBytes,
       pairs: this.#index.pairs.heldBytes,
@@ -550,6 +556,7 @@ export class HeadStore {
       symbols: this.#options.symbols.bytes,
       chunksHeld: heldBytes + this.histogramBytes,
       chunksLive: liveBytes + this.histogramBytes,
+      tails: tailBytes,
     };
   }
 
@@ -583,22 +590,10 @@ export class HeadStore {
       timeMs < (cells[at + Cell.hotToMs] as number) &&
       epoch === cells[at + Cell.hotEpoch];
     if (!isHot && timeMs < (cells[at + Cell.floorMs] as number)) return Verdict.belowFloor;
-    const count = page.tailCount[i] as number;
-    if (count > 0) {
-      const newest = i * tailSamples + count - 1;
-      const delta = timeMs - (page.tailBaseMs[i] as number) - (page.tailDeltas[newest] as number);
-      if (delta < 0) return Verdict.outOfOrder;
-      if (delta === 0)
-        return this.#atNewest(
-          slot,
-          page,
-          newest,
-          timeMs,
-          words,
-          wordsAt,
-          histogramAt(histograms, index, decoded),
-        );
-    }
+    const newestMs = page.newestMs(i);
+    if (timeMs < newestMs) return Verdict.outOfOrder;
+    if (timeMs === newestMs)
+      return this.#atNewest(slot, page, timeMs, words, wordsAt, histogramAt(histograms, index, decoded));
     if (!isHot) table.enter(shard, timeMs, epoch);
     if (page.epoch[i] !== epoch) this.#samples.changeEpoch(slot, timeMs, epoch);
     this.#samples.chunks.push(page, i, times, timeAt, words, wordsAt);
@@ -613,7 +608,6 @@ export class HeadStore {
   #atNewest(
     slot: number,
     page: SeriesPage,
-    newest: number,
     timeMs: number,
     words: Uint32Array,
     wordsAt: number,
@@ -622,10 +616,7 @@ export class HeadStore {
     const plain = SeriesExtra.outOfOrder | SeriesExtra.histograms;
     let same: boolean;
     if (((page.extras[slot & pageMask] as number) & plain) === 0)
-      same =
-        histogram === null &&
-        page.tailWords[newest * 2] === words[wordsAt] &&
-        page.tailWords[newest * 2 + 1] === words[wordsAt + 1];
+      same = histogram === null && page.isNewestValue(slot & pageMask, words, wordsAt);
     else {
       this.#samples.winner(slot, timeMs, this.#winner);
       same = this.#winner.equals(0, words, wordsAt, histogram);

@@ -2,7 +2,7 @@
  * The samples of a series that left its tail: a chain of compressed chunks in a slab, oldest first. A full tail becomes
  * a short chunk; the tail that would be the eighth is joined with the seven before it into one full chunk of 128 samples,
  * so that a sample is compressed twice, and headers and first values are paid for once in 128. The times of a chunk are
- * shared with those of other series (time_columns.ts).
+ * shared with those of other series (time_columns.ts). A constant tail only adds its times to a short chunk of the same value.
  *
  * ```
  * 0      4       8        10
@@ -14,27 +14,30 @@
  * came at once would be compressed at once, which stalls writes, and the slab would have to hold all their short chunks before a join.
  */
 import { ByteWriter } from '../../../lib/base/index.ts';
-import { decodeValues, encodeValueWords } from '../codec/values.ts';
+import { staleNaNWords } from '../../../lib/model/index.ts';
+import { decodeValues, encodeValueWords, isConstantOf } from '../codec/values.ts';
 import { ChunkReader, chunkHeaderBytes } from './chunk_reader.ts';
 import { ChunkSlab, unitOf } from './chunk_slab.ts';
 import { ChunkSnapshotReader, ChunkSnapshotWriter } from './chunk_snapshot.ts';
 import { SampleColumn, type SampleView } from './sample_column.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
+import { Tails } from './tails.ts';
 import { TimeColumns } from './time_columns.ts';
 
-const deltaMaxMs = 0xffffffff;
+const markerWords = Uint32Array.from(staleNaNWords);
 /** So many tails wait in short chunks for the one that makes them a full one: a power of two less one. */
 const shortTailsMax = 7;
 
 export class SampleChunks {
   readonly #slab = new ChunkSlab();
   readonly #times = new TimeColumns(this.#slab);
+  readonly #tails = new Tails(this.#slab);
   readonly #sink = new ByteWriter(4096);
   /** Where chunks are put together; nothing stays in it between calls. */
   readonly #work = new SampleColumn();
 
-  get memory(): { heldBytes: number; liveBytes: number } {
-    return this.#slab.memory;
+  get memory(): { heldBytes: number; liveBytes: number; tailBytes: number } {
+    return { ...this.#slab.memory, tailBytes: this.#tails.bytes };
   }
 
   /** Gives memory that no chunk uses back to the system, in steps. */
@@ -54,22 +57,10 @@ export class SampleChunks {
     words: Uint32Array,
     at: number,
   ): void {
-    const timeMs = times[timeAt] as number;
-    let count = page.tailCount[i] as number;
-    let delta = timeMs - (page.tailBaseMs[i] as number);
-    if (isTailFull(page, i, count) || (count > 0 && delta > deltaMaxMs)) {
-      this.flush(page, i);
-      count = 0;
-    }
-    if (count === 0) {
-      page.tailBaseMs[i] = timeMs;
-      delta = 0;
-    }
-    const place = i * tailSamples + count;
-    page.tailDeltas[place] = delta;
-    page.tailWords[place * 2] = words[at] as number;
-    page.tailWords[place * 2 + 1] = words[at + 1] as number;
-    page.tailCount[i] = count + 1;
+    const isClosed = isTailFull(page, i) || (page.tailBuffer[i] === 0 && isBesideMarker(page, i, words, at));
+    if (!isClosed && this.#tails.add(page, i, times, timeAt, words, at)) return;
+    this.flush(page, i);
+    this.#tails.add(page, i, times, timeAt, words, at);
   }
 
   /**
@@ -114,9 +105,11 @@ export class SampleChunks {
     if (joins) firstShort = lastFull === 0 ? (page.firstChunk[i] as number) : this.#next(lastFull);
     work.clear();
     for (let chunk = firstShort; chunk !== 0; chunk = this.#next(chunk)) this.#decode(chunk, work);
-    pushTail(page, i, work);
-    page.tailCount[i] = 0;
+    this.#tails.read(page, i, work);
+    const isConstant = this.#tails.isConstant(page, i);
+    this.#tails.clear(page, i, !isConstant);
     if (more !== undefined) work.append(more, from, to);
+    else if (isConstant && !joins && this.#extendConstant(page, i, work)) return;
     const added = this.#encode(work);
     this.#freeChain(firstShort);
     const previous = joins ? lastFull : (page.lastChunk[i] as number);
@@ -127,10 +120,22 @@ export class SampleChunks {
     page.lastChunk[i] = added;
   }
 
+  /** Adds the times of a constant tail to the series' last chunk, if that is a short one of the same value. */
+  #extendConstant(page: SeriesPage, i: number, tail: SampleColumn): boolean {
+    const chunk = page.lastChunk[i] as number;
+    if (chunk === page.lastFullChunk[i]) return false;
+    const slab = this.#slab.slabOf(chunk);
+    const unit = unitOf(chunk);
+    if (!isConstantOf(slab.bytes, unit * 8 + chunkHeaderBytes, tail.words)) return false;
+    slab.words[unit * 2 + 1] = this.#times.extend(this.#block(chunk), tail);
+    page.shortTails[i] = (page.shortTails[i] as number) + 1;
+    return true;
+  }
+
   /** Adds the samples of series `i` with `fromMs <= t <= toMs` to a column, oldest first. */
   read(page: SeriesPage, i: number, fromMs: number, toMs: number, into: SampleColumn): void {
     const start = into.count;
-    const tailFrom = page.tailBaseMs[i] as number;
+    const tailFrom = this.#tails.firstMs(page, i);
     const lastFull = page.lastFullChunk[i] as number;
     // Most queries read recent samples, so the earlier full chunks are skipped.
     const isNew = lastFull !== 0 && this.#firstMs(lastFull) <= fromMs;
@@ -142,29 +147,28 @@ export class SampleChunks {
       if (endMs > fromMs) this.#decode(chunk, into);
       chunk = next;
     }
-    if (tailFrom <= toMs) pushTail(page, i, into);
+    if (tailFrom <= toMs) this.#tails.read(page, i, into);
     into.clip(start, fromMs, toMs);
   }
 
   /** For what queries want of many series. */
   reader(): ChunkReader {
-    return new ChunkReader(this.#slab);
+    return new ChunkReader(this.#slab, this.#tails);
   }
 
   /** For writing series down as they are held. */
   snapshotWriter(): ChunkSnapshotWriter {
-    return new ChunkSnapshotWriter(this.#slab, this.#times);
+    return new ChunkSnapshotWriter(this.#slab, this.#times, this.#tails);
   }
 
   snapshotReader(): ChunkSnapshotReader {
-    return new ChunkSnapshotReader(this.#slab, this.#times);
+    return new ChunkSnapshotReader(this.#slab, this.#times, this.#tails);
   }
 
   /** Time of the oldest sample; Infinity when there is none. */
   oldestMs(page: SeriesPage, i: number): number {
     const chunk = page.firstChunk[i] as number;
-    if (chunk !== 0) return this.#firstMs(chunk);
-    return page.tailCount[i] === 0 ? Number.POSITIVE_INFINITY : (page.tailBaseMs[i] as number);
+    return chunk === 0 ? this.#tails.firstMs(page, i) : this.#firstMs(chunk);
   }
 
   /** Whether there is a sample with `fromMs <= t <= toMs`; decodes only where a chunk's first sample can't tell. */
@@ -187,7 +191,7 @@ export class SampleChunks {
     let dropped = 0;
     for (let chunk = page.firstChunk[i] as number; chunk !== 0 && this.#firstMs(chunk) < floorMs;) {
       const next = this.#next(chunk);
-      const endMs = next === 0 ? (page.tailBaseMs[i] as number) : this.#firstMs(next);
+      const endMs = next === 0 ? this.#tails.firstMs(page, i) : this.#firstMs(next);
       const remainder = endMs <= floorMs ? 0 : this.#afterFloor(chunk, floorMs);
       dropped += this.#count(chunk) - (remainder === 0 ? 0 : this.#count(remainder));
       if (remainder !== 0) this.#setNext(remainder, next);
@@ -199,7 +203,19 @@ export class SampleChunks {
       page.firstChunk[i] = remainder === 0 ? next : remainder;
       chunk = remainder === 0 ? next : 0;
     }
-    return dropped + dropFromTail(page, i, floorMs);
+    return dropped + this.#dropFromTail(page, i, floorMs);
+  }
+
+  #dropFromTail(page: SeriesPage, i: number, floorMs: number): number {
+    if (this.#tails.firstMs(page, i) >= floorMs) return 0;
+    const work = this.#work;
+    work.clear();
+    this.#tails.read(page, i, work);
+    let dropped = 0;
+    while (dropped < work.count && (work.times[dropped] as number) < floorMs) dropped++;
+    this.#tails.clear(page, i, false);
+    this.#tails.fill(page, i, work, dropped);
+    return dropped;
   }
 
   /** How many samples series `i` has. */
@@ -218,7 +234,7 @@ export class SampleChunks {
     page.lastFullChunk[i] = 0;
     page.shortTails[i] = 0;
     page.lastChunk[i] = 0;
-    page.tailCount[i] = 0;
+    this.#tails.clear(page, i, false);
     return dropped;
   }
 
@@ -297,7 +313,8 @@ export class SampleChunks {
   }
 }
 
-function isTailFull(page: SeriesPage, i: number, count: number): boolean {
+function isTailFull(page: SeriesPage, i: number): boolean {
+  const count = page.tailCount[i] as number;
   const firstTailSamples = tailSamples - ((page.shard[i] as number) & (tailSamples - 1));
   return count === tailSamples || (count === firstTailSamples && page.lastChunk[i] === 0);
 }
@@ -307,26 +324,14 @@ function joinedTails(page: SeriesPage, i: number): number {
   return page.lastFullChunk[i] === 0 ? (page.shard[i] as number) & shortTailsMax : shortTailsMax;
 }
 
-function pushTail(page: SeriesPage, i: number, into: SampleColumn): void {
-  const count = page.tailCount[i] as number;
-  const baseMs = page.tailBaseMs[i] as number;
-  into.reserve(count);
-  for (let k = i * tailSamples; k < i * tailSamples + count; k++)
-    into.push(baseMs + (page.tailDeltas[k] as number), page.tailWords, k * 2);
-}
-
-function dropFromTail(page: SeriesPage, i: number, floorMs: number): number {
-  const count = page.tailCount[i] as number;
-  const baseMs = page.tailBaseMs[i] as number;
-  const start = i * tailSamples;
-  let cut = 0;
-  while (cut < count && baseMs + (page.tailDeltas[start + cut] as number) < floorMs) cut++;
-  if (cut === 0) return 0;
-  const shiftMs = cut < count ? (page.tailDeltas[start + cut] as number) : 0;
-  for (let k = cut; k < count; k++)
-    page.tailDeltas[start + k - cut] = (page.tailDeltas[start + k] as number) - shiftMs;
-  page.tailWords.copyWithin(start * 2, (start + cut) * 2, (start + count) * 2);
-  page.tailBaseMs[i] = baseMs + shiftMs;
-  page.tailCount[i] = count - cut;
-  return cut;
+/**
+ * Whether the value is a staleness marker after other samples, or the first after a marker. A constant tail ends there, so that an
+ * outage of many targets does not give all their series a buffer at once.
+ */
+function isBesideMarker(page: SeriesPage, i: number, words: Uint32Array, at: number): boolean {
+  if (page.isNewestValue(i, words, at) || page.tailCount[i] === 0) return false;
+  return (
+    page.isNewestValue(i, markerWords, 0) ||
+    (words[at] === markerWords[0] && words[at + 1] === markerWords[1])
+  );
 }

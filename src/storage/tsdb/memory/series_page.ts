@@ -1,12 +1,12 @@
 /**
- * The state of 4,096 series as columns: 245 bytes each, no object per series. Every series has an open tail of a few
- * raw samples; older ones are in compressed chunks (sample_chunks.ts).
+ * The state of 4,096 series as columns, without an object per series. Every series has an open tail of a few
+ * raw samples (tails.ts); older ones are in compressed chunks (sample_chunks.ts).
  */
 
 export const pageBits = 12;
 export const pageSeries: number = 1 << pageBits;
 export const pageMask: number = pageSeries - 1;
-/** Raw samples per series: at 12 bytes each the largest part of a series that stands still. */
+/** The most samples in a tail. */
 export const tailSamples = 16;
 
 /** Rare per-series data, kept beside the pages. */
@@ -21,16 +21,14 @@ export const SeriesExtra = {
 } as const;
 
 export class SeriesPage {
-  /** Milliseconds since the tail's base, `tailSamples` per series. */
-  readonly tailDeltas: Uint32Array = new Uint32Array(pageSeries * tailSamples);
-  readonly tailValues: Float64Array = new Float64Array(pageSeries * tailSamples);
-  /** The same bits as words, two per value: how samples are moved, so that a NaN stays what it is. */
-  readonly tailWords: Uint32Array = new Uint32Array(this.tailValues.buffer);
-  /** Both once more as bytes, for head snapshots. */
-  readonly deltaBytes: Uint8Array = new Uint8Array(this.tailDeltas.buffer);
-  readonly valueBytes: Uint8Array = new Uint8Array(this.tailValues.buffer);
-  /** Time of the tail's first sample. */
-  readonly tailBaseMs: Float64Array = new Float64Array(pageSeries);
+  /** The address of the tail's times. */
+  readonly tailTimes: Uint32Array = new Uint32Array(pageSeries);
+  /** The address of the tail's values, or 0 if all of them equal the newest. */
+  readonly tailBuffer: Uint32Array = new Uint32Array(pageSeries);
+  readonly newestTimes: Float64Array = new Float64Array(pageSeries);
+  readonly newestValues: Float64Array = new Float64Array(pageSeries);
+  /** The same bits as words, two per value. Samples are moved as words, so that a NaN stays what it is. */
+  readonly newestWords: Uint32Array = new Uint32Array(this.newestValues.buffer);
   /** 0 only while the series has no sample at all, so that the newest one is always here. */
   readonly tailCount: Uint8Array = new Uint8Array(pageSeries);
   /** Number of the series in its shard's WAL; 0 when it has none. */
@@ -59,13 +57,16 @@ export class SeriesPage {
   newestFloat(i: number): number | undefined {
     const count = this.tailCount[i] as number;
     const isPlain = ((this.extras[i] as number) & (SeriesExtra.outOfOrder | SeriesExtra.histograms)) === 0;
-    return count > 0 && isPlain ? this.tailValues[i * tailSamples + count - 1] : undefined;
+    return count > 0 && isPlain ? this.newestValues[i] : undefined;
   }
 
   /** Time of the newest sample, -Infinity when there is none. */
   newestMs(i: number): number {
-    const count = this.tailCount[i] as number;
-    if (count === 0) return Number.NEGATIVE_INFINITY;
-    return (this.tailBaseMs[i] as number) + (this.tailDeltas[i * tailSamples + count - 1] as number);
+    return this.tailCount[i] === 0 ? Number.NEGATIVE_INFINITY : (this.newestTimes[i] as number);
+  }
+
+  /** Whether the newest value has the bits `words[at, at + 2)`. */
+  isNewestValue(i: number, words: Uint32Array, at: number): boolean {
+    return this.newestWords[i * 2] === words[at] && this.newestWords[i * 2 + 1] === words[at + 1];
   }
 }

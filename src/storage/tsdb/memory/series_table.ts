@@ -50,10 +50,10 @@ export class SeriesTable {
     return tables + this.labelRuns.heldBytes + this.pages.length * pageSeries * pageSeriesBytes;
   }
 
-  /** What the series of dropped shards have left in the pages, less what new series have taken since. */
-  get vacatedBytes(): number {
+  /** The slots that the series of dropped shards have left, less those that new series have taken since. */
+  get vacatedSlots(): number {
     this.#vacated = Math.min(this.#vacated, this.#end - this.#size);
-    return this.#vacated * pageSeriesBytes;
+    return this.#vacated;
   }
 
   noteVacated(series: number): void {
@@ -247,4 +247,4 @@ export class SeriesTable {
 }
 
 /** The columns of a page, per series. */
-const pageSeriesBytes = 16 * 12 + 8 + 4 + 4 + 1 + 1 + 4 + 2 + 4 + 4 + 2 + 4 + 4 + 1 + 4;
+export const pageSeriesBytes: number = 4 + 4 + 8 + 8 + 4 + 4 + 1 + 1 + 4 + 2 + 4 + 4 + 2 + 4 + 4 + 1 + 4;

@@ -14,7 +14,7 @@
 import { ByteWriter } from '../../../lib/base/index.ts';
 import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';
-import type { SampleColumn } from './sample_column.ts';
+import { SampleColumn } from './sample_column.ts';
 import { tailSamples } from './series_page.ts';
 
 /** Before a column's times. */
@@ -62,6 +62,10 @@ export class TimeColumns {
   #oldest = 0;
   /** Addresses by hash, 0 where there is none. */
   readonly #known = new Uint32Array(knownMax);
+  /** The last call of `extend`, which the other series of the target repeat: its times and result, and the column that it extended. */
+  readonly #extension = new Remembered();
+  #extended = 0;
+  readonly #joined = new SampleColumn();
 
   constructor(slab: ChunkSlab) {
     this.#slab = slab;
@@ -70,6 +74,24 @@ export class TimeColumns {
   /** The column of `times[0, count)`, with one use more. */
   intern(times: Float64Array, count: number): number {
     return this.use(this.#recall(times, count) ?? this.#remember(times, count));
+  }
+
+  /** Exchanges a use of the column for one of a column that continues with the times of `added`. */
+  extend(address: number, added: SampleColumn): number {
+    const extension = this.#extension;
+    if (this.#extended === address && extension.equals(added.times, added.count)) this.use(extension.address);
+    else {
+      const joined = this.#joined;
+      joined.clear();
+      joined.reserve(this.count(address));
+      this.decode(address, joined);
+      joined.count = this.count(address);
+      joined.append(added, 0, added.count);
+      extension.set(added.times, added.count, this.intern(joined.times, joined.count));
+      this.#extended = address;
+    }
+    this.release(address);
+    return extension.address;
   }
 
   /** As `intern`, for times that `encoded` gave. */
@@ -102,6 +124,7 @@ export class TimeColumns {
     slab.words[unit * 2] = uses;
     if (uses > 0) return;
     for (const remembered of this.#remembered) if (remembered.address === address) remembered.count = 0;
+    if (address === this.#extended || address === this.#extension.address) this.#extended = 0;
     const length = slab.halves[unit * 4 + 2] as number;
     const place = placeOf(slab.bytes, unit * 8 + blockHeaderBytes, length, slab.doubles[unit + 1] as number);
     if (this.#known[place] === address) this.#known[place] = 0;

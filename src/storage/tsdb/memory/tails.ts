@@ -1,0 +1,146 @@
+/**
+ * The newest samples of each series, which are not compressed yet. Their times are shared (tail_times.ts). The newest value is in
+ * the series' page, and only a series whose values differ has a buffer for all of them.
+ *
+ * A new series has that buffer until its first tail has turned out to be constant. Otherwise a burst of series could fill
+ * a node with its first scrape, and take it past its memory limit with the second.
+ */
+import { type ChunkSlab, unitOf } from './chunk_slab.ts';
+import type { SampleColumn, SampleView } from './sample_column.ts';
+import { type SeriesPage, tailSamples } from './series_page.ts';
+import { rowBytes, TailTimes } from './tail_times.ts';
+
+export const bufferBytes: number = 8 * tailSamples;
+
+export class Tails {
+  readonly #slab: ChunkSlab;
+  readonly #times: TailTimes;
+  #buffers = 0;
+
+  constructor(slab: ChunkSlab) {
+    this.#slab = slab;
+    this.#times = new TailTimes(slab);
+  }
+
+  /** What the tails take of the slab. */
+  get bytes(): number {
+    return this.#buffers * bufferBytes + this.#times.rows * rowBytes;
+  }
+
+  /** Adds a sample to a tail that is not full. Returns false, and changes nothing, if the tail would span too long. */
+  add(
+    page: SeriesPage,
+    i: number,
+    times: Float64Array,
+    timeAt: number,
+    words: Uint32Array,
+    at: number,
+  ): boolean {
+    const count = page.tailCount[i] as number;
+    const row =
+      count === 0
+        ? this.#times.intern(times, timeAt, 1)
+        : this.#times.extend(page.tailTimes[i] as number, count, times, timeAt);
+    if (row === 0) return false;
+    page.tailTimes[i] = row;
+    page.newestTimes[i] = times[timeAt] as number;
+    this.#addValue(page, i, words, at);
+    return true;
+  }
+
+  /** Gives an empty tail the samples of a column from `from` on, which fit into one. */
+  fill(page: SeriesPage, i: number, { times, words, count }: SampleView, from: number): void {
+    if (from === count) return;
+    page.tailTimes[i] = this.#times.intern(times, from, count - from);
+    page.newestTimes[i] = times[count - 1] as number;
+    for (let k = from; k < count; k++) this.#addValue(page, i, words, k * 2);
+  }
+
+  /** Infinity for an empty tail. */
+  firstMs(page: SeriesPage, i: number): number {
+    return page.tailCount[i] === 0
+      ? Number.POSITIVE_INFINITY
+      : this.#times.firstMs(page.tailTimes[i] as number);
+  }
+
+  /** Adds the tail's samples to a column. */
+  read(page: SeriesPage, i: number, into: SampleColumn): void {
+    const count = page.tailCount[i] as number;
+    if (count === 0) return;
+    into.reserve(count);
+    this.readTimes(page, i, into.times, into.count);
+    this.readValues(page, i, count, into.words, into.count * 2);
+    into.count += count;
+  }
+
+  /** Writes the times of a tail that is not empty to `into`, from `at` on. */
+  readTimes(page: SeriesPage, i: number, into: Float64Array, at: number): void {
+    this.#times.read(page.tailTimes[i] as number, page.tailCount[i] as number, into, at);
+  }
+
+  /** Writes the first `count` values to `into`, from word `at` on. */
+  readValues(page: SeriesPage, i: number, count: number, into: Uint32Array, at: number): void {
+    const buffer = page.tailBuffer[i] as number;
+    const words = buffer === 0 ? page.newestWords : this.#slab.slabOf(buffer).words;
+    const step = buffer === 0 ? 0 : 2;
+    for (
+      let k = at, from = (buffer === 0 ? i : unitOf(buffer)) * 2;
+      k < at + count * 2;
+      k += 2, from += step
+    ) {
+      into[k] = words[from] as number;
+      into[k + 1] = words[from + 1] as number;
+    }
+  }
+
+  isConstant(page: SeriesPage, i: number): boolean {
+    const buffer = page.tailBuffer[i] as number;
+    if (buffer === 0) return true;
+    const { words } = this.#slab.slabOf(buffer);
+    const start = unitOf(buffer) * 2;
+    for (let k = start; k < start + (page.tailCount[i] as number) * 2; k += 2)
+      if (!page.isNewestValue(i, words, k)) return false;
+    return true;
+  }
+
+  /** Empties the tail. A series whose values are likely to differ again keeps its buffer. */
+  clear(page: SeriesPage, i: number, keepsBuffer: boolean): void {
+    if (page.tailCount[i] !== 0) this.#times.release(page.tailTimes[i] as number);
+    page.tailCount[i] = 0;
+    const buffer = page.tailBuffer[i] as number;
+    if (buffer === 0 || keepsBuffer) return;
+    this.#slab.free(buffer, bufferBytes);
+    page.tailBuffer[i] = 0;
+    this.#buffers--;
+  }
+
+  #addValue(page: SeriesPage, i: number, words: Uint32Array, at: number): void {
+    const count = page.tailCount[i] as number;
+    let buffer = page.tailBuffer[i] as number;
+    if (buffer === 0 && (count === 0 ? page.lastChunk[i] === 0 : !page.isNewestValue(i, words, at)))
+      buffer = this.#openBuffer(page, i);
+    const low = words[at] as number;
+    const high = words[at + 1] as number;
+    page.newestWords[i * 2] = low;
+    page.newestWords[i * 2 + 1] = high;
+    page.tailCount[i] = count + 1;
+    if (buffer === 0) return;
+    const into = this.#slab.slabOf(buffer).words;
+    into[(unitOf(buffer) + count) * 2] = low;
+    into[(unitOf(buffer) + count) * 2 + 1] = high;
+  }
+
+  #openBuffer(page: SeriesPage, i: number): number {
+    const buffer = this.#slab.allocate(bufferBytes);
+    this.readValues(
+      page,
+      i,
+      page.tailCount[i] as number,
+      this.#slab.slabOf(buffer).words,
+      unitOf(buffer) * 2,
+    );
+    page.tailBuffer[i] = buffer;
+    this.#buffers++;
+    return buffer;
+  }
+}
