@@ -55,6 +55,9 @@ export default async function* millions(): AsyncGenerator<Figure> {
 async function* trial(series: number, build: (site: Site) => Promise<System>): AsyncGenerator<Figure> {
   const planned = chosenSteps(series);
   const intervalMs = 1000 * numberIn('INTERVAL', 60, 4);
+  const values = variable('VALUES') ?? 'usual';
+  if (values !== 'usual' && values !== 'changing')
+    throw new Error('TORCHRING_BENCH_VALUES must be usual or changing');
   const limits = {
     nodeLimitBytes: Math.round(numberIn('GIB', 8, 0.5) * 2 ** 30),
     workers: numberIn('WORKERS', 2, 1),
@@ -62,7 +65,7 @@ async function* trial(series: number, build: (site: Site) => Promise<System>): A
   };
   await using scope = new AsyncDisposableStack();
   const nodes = scope.adopt(new TestNodes(), (all) => all.close());
-  const starting = Fleet.start(series, intervalMs, join(nodes.directory, 'pods.json'));
+  const starting = Fleet.start(series, intervalMs, values, join(nodes.directory, 'pods.json'));
   const fleet = scope.adopt(await starting, (started) => started.close());
   const pages: string[] = [];
   const pager = await startWebhook('127.0.0.1', ({ groupLabels }) => pages.push(groupLabels['job'] ?? ''));

@@ -24,7 +24,7 @@ export const pods: Load = {
   async prepare(scale) {
     return async ({ scope, ...place }) => {
       await mkdir(place.directory);
-      const serving = Fleet.start(200_000 * scale, intervalMs, join(place.directory, 'pods.json'));
+      const serving = Fleet.start(200_000 * scale, intervalMs, 'usual', join(place.directory, 'pods.json'));
       const fleet = scope.adopt(await serving, (started) => started.close());
       const options = {
         flags: ['--workers=1', '--query.cache-size=0'],

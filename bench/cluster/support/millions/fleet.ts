@@ -1,30 +1,27 @@
 /**
- * Application pods of the simulated Kubernetes cluster, each with 1,000 series and its own loopback address. The pods of a job
- * expose the same values, so one compressed body serves them all, and ten million series cost the benchmark almost no CPU.
+ * Application pods of the simulated Kubernetes cluster, each with its own loopback address. The pods of a job expose the same values,
+ * so nine tenths of a body are compressed once for all of them, and millions of series cost the benchmark little CPU.
  */
 import { once } from 'node:events';
 import { renameSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
-import { gzipSync } from 'node:zlib';
+import { constants, crc32, deflateRawSync, gzipSync } from 'node:zlib';
 import { clusterName } from '../../../kubernetes/support/cluster.ts';
-import { familyOf } from '../../../kubernetes/support/exporters.ts';
 import { type Workload, workloadsOf } from '../../../kubernetes/support/objects.ts';
+import { type LabelSet, randomText, type Series, valueAt } from '../../../kubernetes/support/series.ts';
 import {
-  type LabelSet,
-  randomText,
-  type Series,
-  SeriesList,
-  valueAt,
-} from '../../../kubernetes/support/series.ts';
+  exposition,
+  healthMetric,
+  ownSeriesPerPod,
+  podMark,
+  podSeries,
+  seriesPerPod,
+  type Values,
+} from './pod_series.ts';
 
-export const seriesPerPod = 1_000;
-/** A tenth of the series, and the last in each body. */
-export const requestSeriesPerPod = 100;
-/** This gauge is 0 during a job's incident. */
-export const healthMetric = 'database_connected';
 const jobCount = 50;
-const bounds = '0.001 0.0025 0.005 0.01 0.025 0.05 0.1 0.25 0.5 1.0 2.5 5.0 10.0 30.0';
+const gzipHeader = gzipSync('').subarray(0, 10);
 
 export interface Job {
   readonly workload: Workload;
@@ -40,64 +37,63 @@ export interface Pod {
   readonly scrapesMs: number[];
 }
 
-function seriesOf(seed: number): Series[] {
-  const list = new SeriesList(seed);
-  const routes = Array.from({ length: 20 }, (_, i) => ({
-    handler: `/api/v1/${randomText(seed + (i >> 1), 8)}`,
-    method: i % 2 === 0 ? 'GET' : 'POST',
-  }));
-  list.constant(healthMetric, 1);
-  for (const route of routes) list.histogram('http_request_duration_seconds', bounds, 5, route);
-  for (let i = 0; list.series.length < seriesPerPod - requestSeriesPerPod; i++) {
-    const [family, labels] = [Math.floor(i / 10), { pool: `pool-${i % 10}` }];
-    if (family % 4 === 0) list.counter(`app_operation_${family}_total`, 20, labels);
-    else if (family % 4 === 1) list.gauge(`app_buffer_${family}_bytes`, 1e7, labels);
-    else list.constant(`app_setting_${family}`, family, labels);
-  }
-  for (const route of routes)
-    for (const [code, perSecond] of Object.entries({ 200: 5, 204: 1, 400: 0.1, 404: 0.1, 500: 0 }))
-      list.counter('http_requests_total', perSecond, { ...route, code });
-  return list.series;
+/** A job's exposition at one age. */
+interface Body {
+  readonly key: string;
+  /** The series in which pods differ. */
+  readonly own: string;
+  readonly shared: Buffer;
+  readonly deflated: Buffer;
 }
 
-function exposition({ series, isBroken }: Job, age: number): string {
-  const lines: string[] = [];
-  for (const [family, members] of Map.groupBy(series, familyOf)) {
-    lines.push(`# TYPE ${family}`);
-    for (const one of members) {
-      const labels = Object.entries(one.labels).map(([name, value]) => `${name}="${value}"`);
-      const value = isBroken && one.name === healthMetric ? 0 : valueAt(one, age);
-      lines.push(`${one.name}${labels.length === 0 ? '' : `{${labels.join()}}`} ${value}`);
-    }
-  }
-  return `${lines.join('\n')}\n`;
+function bodyOf({ series, isBroken }: Job, age: number, key: string): Body {
+  const valueOf = (one: Series): number => (isBroken && one.name === healthMetric ? 0 : valueAt(one, age));
+  const shared = Buffer.from(exposition(series.slice(ownSeriesPerPod), valueOf));
+  const own = exposition(series.slice(0, ownSeriesPerPod), valueOf);
+  return { key, own, shared, deflated: deflateRawSync(shared) };
+}
+
+/** One gzip member, whose first blocks have the pod's own series. */
+function gzipOf({ own, shared, deflated }: Body, pod: string): Buffer {
+  const text = own.replaceAll(podMark, pod);
+  const trailer = Buffer.alloc(8);
+  trailer.writeUInt32LE(crc32(shared, crc32(text)));
+  trailer.writeUInt32LE(text.length + shared.length, 4);
+  const first = deflateRawSync(text, { level: 1, finishFlush: constants.Z_FULL_FLUSH });
+  return Buffer.concat([gzipHeader, first, deflated, trailer]);
 }
 
 export class Fleet {
   readonly intervalMs: number;
-  readonly jobs: readonly Job[] = workloadsOf(jobCount)
-    .slice(1, jobCount + 1)
-    .map((workload, i) => ({ workload, series: seriesOf(100 * i), isBroken: false }));
+  readonly jobs: readonly Job[];
   /** Those that `publish` lists. */
   readonly pods: Pod[] = [];
   readonly #targetsFile: string;
   readonly #createdMs = Date.now() - 86_400_000;
   /** Replaced pods stay here and still respond, as they do while they terminate. */
   readonly #byAddress = new Map<string, Pod>();
-  readonly #bodies = new Map<Job, { readonly key: string; readonly gzip: Buffer }>();
+  readonly #bodies = new Map<Job, Body>();
   readonly #sockets = new Map<Pod, Socket>();
   readonly #server = createServer({ keepAliveTimeout: 0 }, (request, response) =>
     this.#respond(request, response),
   );
 
-  private constructor(intervalMs: number, targetsFile: string) {
+  private constructor(intervalMs: number, values: Values, targetsFile: string) {
+    this.jobs = workloadsOf(jobCount)
+      .slice(1, jobCount + 1)
+      .map((workload, i) => ({ workload, series: podSeries(100 * i, values), isBroken: false }));
     this.intervalMs = intervalMs;
     this.#targetsFile = targetsFile;
   }
 
   /** The file lists no pod until `publish` is called. */
-  static async start(series: number, intervalMs: number, targetsFile: string): Promise<Fleet> {
-    const fleet = new Fleet(intervalMs, targetsFile);
+  static async start(
+    series: number,
+    intervalMs: number,
+    values: Values,
+    targetsFile: string,
+  ): Promise<Fleet> {
+    const fleet = new Fleet(intervalMs, values, targetsFile);
     fleet.publish();
     await once(fleet.#server.listen({ port: 0, host: '0.0.0.0', backlog: 4096 }), 'listening');
     const count = Math.ceil(series / seriesPerPod);
@@ -173,9 +169,8 @@ export class Fleet {
     scrapesMs.push(Date.now());
     const age = this.ageAt(Date.now());
     const key = `${age} ${job.isBroken}`;
-    if (this.#bodies.get(job)?.key !== key)
-      this.#bodies.set(job, { key, gzip: gzipSync(exposition(job, age)) });
+    if (this.#bodies.get(job)?.key !== key) this.#bodies.set(job, bodyOf(job, age, key));
     const headers = { 'content-type': 'text/plain; version=0.0.4', 'content-encoding': 'gzip' };
-    response.writeHead(200, headers).end(this.#bodies.get(job)?.gzip);
+    response.writeHead(200, headers).end(gzipOf(this.#bodies.get(job) as Body, pod.labels.pod));
   }
 }

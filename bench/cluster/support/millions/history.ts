@@ -5,6 +5,7 @@ import { encodeLabels, Requests } from '../../../kubernetes/support/history.ts';
 import { deliver } from '../../../kubernetes/support/replay.ts';
 import { valueAt } from '../../../kubernetes/support/series.ts';
 import type { Fleet, Pod } from './fleet.ts';
+import { labelsIn } from './pod_series.ts';
 
 const hourMs = 3_600_000;
 const blockMs = 2 * hourMs;
@@ -18,7 +19,7 @@ const podLabels = ['instance', 'pod'] as const;
 function templateOf(fleet: Fleet, first: Pod, fromMs: number): (pod: Pod) => Uint8Array<ArrayBuffer> {
   const [requests, age] = [new Requests(fleet.intervalMs), fleet.ageAt(fromMs)];
   for (const series of first.job.series) {
-    const labels = Labels.fromRecord({ ...first.labels, ...series.labels, __name__: series.name });
+    const labels = Labels.fromRecord({ ...first.labels, ...labelsIn(first.labels.pod, series) });
     const count = Math.floor(windowMs / fleet.intervalMs);
     requests.add(encodeLabels(labels), fromMs, count, (i) => valueAt(series, age + i));
   }

@@ -1,5 +1,6 @@
 /** Compares the scrapes that the pods served with their schedule, and with what a system stored. */
-import { type Fleet, requestSeriesPerPod } from './fleet.ts';
+import type { Fleet } from './fleet.ts';
+import { requestSeriesPerPod } from './pod_series.ts';
 import { request } from './queries.ts';
 
 export interface Period {

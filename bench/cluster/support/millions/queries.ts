@@ -48,7 +48,7 @@ const jobDashboard: Query = (url, { jobs }, endMs) => {
     `sum by (code) (${rateOf(`http_requests_total${job}`)})`,
     `topk(5, sum by (pod) (${rateOf(`http_requests_total${job}`)}))`,
     quantileOf(job, 'handler, le'),
-    `max by (pool) (app_buffer_1_bytes${job})`,
+    `max by (pool) (app_buffer_13_bytes${job})`,
   ];
   return Promise.all(panels.map((query) => request(url, 'query_range', { query, ...range })));
 };

@@ -5,6 +5,7 @@ import { errorText } from '../../../../src/lib/base/index.ts';
 import type { Server } from '../../../../test/harness/child.ts';
 import { TestNode } from '../../../../test/harness/node.ts';
 import { type Figure, progress } from '../../../figure.ts';
+import { numberIn } from '../../../peers/variables.ts';
 import type { Fleet, Job } from './fleet.ts';
 import { loadHistory } from './history.ts';
 import { dashboardQueries, type Query, requestRate } from './queries.ts';
@@ -12,6 +13,8 @@ import type { System } from './systems.ts';
 import type { Watch } from './watch.ts';
 
 const waitMsMax = 20 * 60_000;
+/** Each system has filled the caches of its scrapes after this many more. */
+const settlingScrapes = 2;
 const lookMs = 500;
 const progressMs = 30_000;
 /** After the start, or after a node has caught up, the status may take this long to say so. */
@@ -159,12 +162,16 @@ export const steps: Readonly<Record<string, Step>> = {
   },
   steady: {
     async *run({ watch, fleet }) {
-      const before = watch.sample();
-      await sleep(fleet.intervalMs);
+      await sleep(settlingScrapes * fleet.intervalMs);
+      const [before, scrapes] = [
+        watch.sample(),
+        Math.ceil((1000 * numberIn('SECONDS', 300, 1)) / fleet.intervalMs),
+      ];
+      await sleep(scrapes * fleet.intervalMs);
       const { cpuSeconds, bytes } = watch.sample();
       yield {
         figure: 'CPU a minute',
-        value: ((cpuSeconds - before.cpuSeconds) * 60_000) / fleet.intervalMs,
+        value: ((cpuSeconds - before.cpuSeconds) * 60_000) / (scrapes * fleet.intervalMs),
         unit: 's',
       };
       yield { figure: 'memory', value: bytes / 1e9, unit: 'GB' };

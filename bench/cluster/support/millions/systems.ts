@@ -6,7 +6,8 @@ import { freePorts } from '../../../../src/lib/base/testing/ports.ts';
 import { Server, type ServerOptions } from '../../../../test/harness/child.ts';
 import { portsPerNode, type TestNode } from '../../../../test/harness/node.ts';
 import type { TestNodes } from '../../../../test/harness/nodes.ts';
-import { type Fleet, healthMetric } from './fleet.ts';
+import type { Fleet } from './fleet.ts';
+import { healthMetric } from './pod_series.ts';
 
 export interface Site {
   /** Holds all files. */
