@@ -125,7 +125,8 @@ export class QueryAccounting {
     const running = this.activity.listRunning(
       queries.map(({ expr }) => ({ query: expr, rangeSeconds: 0, source })),
     );
-    this.#metrics.running.inc(queries.length);
+    // The queries of a batch run one after another, and alerts compare this gauge with the concurrency limit.
+    this.#metrics.running.inc();
     try {
       const outcomes = await run(turn, { ...batch, ...traced });
       span?.end();
@@ -147,7 +148,7 @@ export class QueryAccounting {
       throw error;
     } finally {
       running.end();
-      this.#metrics.running.dec(queries.length);
+      this.#metrics.running.dec();
     }
   }
 }
