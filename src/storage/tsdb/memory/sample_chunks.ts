@@ -57,6 +57,18 @@ export class SampleChunks {
     words: Uint32Array,
     at: number,
   ): void {
+    if (isTailFull(page, i) || !this.#tails.follow(page, i, times, timeAt, words, at))
+      this.#pushAny(page, i, times, timeAt, words, at);
+  }
+
+  #pushAny(
+    page: SeriesPage,
+    i: number,
+    times: Float64Array,
+    timeAt: number,
+    words: Uint32Array,
+    at: number,
+  ): void {
     const isClosed = isTailFull(page, i) || (page.tailBuffer[i] === 0 && isBesideMarker(page, i, words, at));
     if (!isClosed && this.#tails.add(page, i, times, timeAt, words, at)) return;
     this.flush(page, i);

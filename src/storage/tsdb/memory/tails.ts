@@ -16,6 +16,10 @@ export class Tails {
   readonly #slab: ChunkSlab;
   readonly #times: TailTimes;
   #buffers = 0;
+  /** The last sample of `add`: its row of times, its place in that row, and its time. The place is -1 if no sample can follow it. */
+  #lastRow = 0;
+  #lastPlace = -1;
+  readonly #lastTime = new Float64Array(1);
 
   constructor(slab: ChunkSlab) {
     this.#slab = slab;
@@ -25,6 +29,30 @@ export class Tails {
   /** What the tails take of the slab. */
   get bytes(): number {
     return this.#buffers * bufferBytes + this.#times.rows * rowBytes;
+  }
+
+  /**
+   * Adds a sample to a tail that is not full, if its time continues the tail as the last sample's did, and its value needs no
+   * new buffer. That holds for nearly all samples of a scrape.
+   */
+  follow(
+    page: SeriesPage,
+    i: number,
+    times: Float64Array,
+    timeAt: number,
+    words: Uint32Array,
+    at: number,
+  ): boolean {
+    const count = page.tailCount[i] as number;
+    const timeMs = times[timeAt] as number;
+    if (page.tailTimes[i] !== this.#lastRow || count !== this.#lastPlace || timeMs !== this.#lastTime[0])
+      return false;
+    const buffer = page.tailBuffer[i] as number;
+    if (buffer !== 0) this.#setValue(page, i, buffer, words, at);
+    else if (!page.isNewestValue(i, words, at)) return false;
+    page.newestTimes[i] = timeMs;
+    page.tailCount[i] = count + 1;
+    return true;
   }
 
   /** Adds a sample to a tail that is not full. Returns false, and changes nothing, if the tail would span too long. */
@@ -44,6 +72,9 @@ export class Tails {
     if (row === 0) return false;
     page.tailTimes[i] = row;
     page.newestTimes[i] = times[timeAt] as number;
+    this.#lastRow = row;
+    this.#lastPlace = count === 0 ? -1 : count;
+    this.#lastTime[0] = times[timeAt] as number;
     this.#addValue(page, i, words, at);
     return true;
   }
@@ -106,6 +137,7 @@ export class Tails {
   /** Empties the tail. A series whose values are likely to differ again keeps its buffer. */
   clear(page: SeriesPage, i: number, keepsBuffer: boolean): void {
     if (page.tailCount[i] !== 0) this.#times.release(page.tailTimes[i] as number);
+    this.#lastPlace = -1;
     page.tailCount[i] = 0;
     const buffer = page.tailBuffer[i] as number;
     if (buffer === 0 || keepsBuffer) return;
@@ -119,15 +151,21 @@ export class Tails {
     let buffer = page.tailBuffer[i] as number;
     if (buffer === 0 && (count === 0 ? page.lastChunk[i] === 0 : !page.isNewestValue(i, words, at)))
       buffer = this.#openBuffer(page, i);
+    this.#setValue(page, i, buffer, words, at);
+    page.tailCount[i] = count + 1;
+  }
+
+  /** Writes the value that follows the tail's last one. */
+  #setValue(page: SeriesPage, i: number, buffer: number, words: Uint32Array, at: number): void {
     const low = words[at] as number;
     const high = words[at + 1] as number;
     page.newestWords[i * 2] = low;
     page.newestWords[i * 2 + 1] = high;
-    page.tailCount[i] = count + 1;
     if (buffer === 0) return;
     const into = this.#slab.slabOf(buffer).words;
-    into[(unitOf(buffer) + count) * 2] = low;
-    into[(unitOf(buffer) + count) * 2 + 1] = high;
+    const place = (unitOf(buffer) + (page.tailCount[i] as number)) * 2;
+    into[place] = low;
+    into[place + 1] = high;
   }
 
   #openBuffer(page: SeriesPage, i: number): number {
