@@ -62,7 +62,7 @@ async function boot(context: TestContext): Promise<Shell | undefined> {
   return sh;
 }
 
-test('the service survives reloads, a crash and an upgrade, and stops when it is removed', async (context) => {
+test('the service survives reloads, a crash and an upgrade, is backed up, and stops when it is removed', async (context) => {
   const sh = await boot(context);
   if (sh === undefined) return;
   const property = (name: string): Promise<string> => sh(`systemctl show --value -p ${name} torchring`);
@@ -105,6 +105,10 @@ test('the service survives reloads, a crash and an upgrade, and stops when it is
     );
     await serves(earlier, ',"1"]');
   }
+
+  await sh('systemctl enable --now torchring-backup.timer; systemctl is-active torchring-backup.timer');
+  await sh('systemctl start torchring-backup || { journalctl -n 20 -u torchring-backup >&2; false; }');
+  await serves('/metrics', '\ntorchring_backup_last_success_timestamp_seconds 1');
 
   await sh('dpkg -r torchring; test -s /var/lib/torchring/node.json');
   assert.equal(await property('ActiveState'), 'inactive');
