@@ -43,7 +43,7 @@ test('every alert has a runbook entry', () => {
     const [page = '', anchor] = runbook.split('#');
     const anchorOf = (section: string) =>
       section.split('\n', 1)[0]?.toLowerCase().replaceAll(' ', '-').replace('?', '');
-    const sections = read(page).split('\n## ');
+    const sections = ['\n## ', /\n##+ /].flatMap((heading) => read(page).split(heading));
     assert.match(sections.find((section) => anchorOf(section) === anchor) ?? '', new RegExp(alert));
   }
 });
