@@ -133,7 +133,7 @@ export class ConfigComparison {
       });
     if (text === this.#reported) return;
     this.#reported = text;
-    if (text === '') log.info({}, 'All nodes have the same configuration again');
+    if (text === '') log.info({}, 'All nodes run the same configuration again');
     else log.warn({ differences: text }, `Nodes have different configurations. ${problemKinds[code].remedy}`);
   }
 }

@@ -76,7 +76,7 @@ export class ConfigReloader {
 
   problems(): Problem[] {
     const [failure] = this.#failures.values();
-    const message = `The last reload failed, so the node runs its previous configuration: ${failure}`;
+    const message = `The last reload failed, so the node ignores the changes to its files: ${failure}`;
     const failed: Problem = { code: 'reload_failed', severity: 'warning', message };
     return [
       ...(failure === undefined ? [] : [failed]),

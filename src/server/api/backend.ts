@@ -393,7 +393,7 @@ export interface ReloadResult {
   readonly configHash?: string;
   /** Absent: the node has no policy. */
   readonly policyHash?: string;
-  /** Whether the node's own files are those in force. Absent during an upgrade. */
+  /** Whether the node runs its own files. Absent during an upgrade. */
   readonly inForce?: boolean;
   readonly error?: string;
 }

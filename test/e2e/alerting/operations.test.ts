@@ -106,7 +106,7 @@ test('files that only one of two nodes has are reported, and take effect when th
   const partial = await cli('reload');
   assert.match(
     partial.text,
-    /node-1 +reloaded.*, not in force\nnode-2 +failed .*partial_data must be "hold" or "evaluate"/,
+    /node-1 +reloaded.*; its files are not in force\nnode-2 +failed .*partial_data must be "hold" or "evaluate"/,
   );
   assert.equal(partial.code, 1);
   for (const index of [0, 1])

@@ -25,7 +25,7 @@ function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): nu
   const width = Math.max(...results.map(({ node }) => node.length));
   const lines = results.map(({ node, status, error, configHash, policyHash, inForce }) => {
     const policy = policyHash === undefined ? '' : `, policy ${policyHash}`;
-    const state = inForce === false ? ', not in force' : '';
+    const state = inForce === false ? '; its files are not in force' : '';
     return `${node.padEnd(width)}  ${status.padEnd(8)}  ${error ?? `configuration ${configHash}${policy}${state}`}`;
   });
   cli.out(`${isJson ? JSON.stringify({ nodes: results }, null, 2) : lines.join('\n')}\n`);
@@ -37,7 +37,11 @@ function report(results: readonly ReloadResult[], isJson: boolean, cli: Cli): nu
   // The hashes do not depend on secrets.
   const isDifferent =
     hashes.size > 1 || (policies.size <= 1 && compared.some(({ inForce }) => inForce === false));
-  if (isDifferent) cli.error('The nodes have different files; all run those that more than half have had.\n');
+  if (isDifferent)
+    cli.error(
+      'The nodes have different files, and a change takes effect only when more than half of them have it. ' +
+        'Give all nodes the same files, and reload again.\n',
+    );
   if (policies.size > 1)
     cli.error('The nodes have different policy files; a policy takes effect when more than half have it.\n');
   return failed > 0 || isDifferent || policies.size > 1 ? 1 : 0;

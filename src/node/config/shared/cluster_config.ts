@@ -133,6 +133,13 @@ export class ClusterConfig {
     return !this.#hasQuorum && this.#shared.some(({ isAlone, agreement }) => isAlone && agreement.differs);
   }
 
+  /** Whether the files that are not in force were changed after the last decision. Otherwise they are out of date. */
+  get awaitsMajority(): boolean {
+    return this.#agreements.some(
+      ({ differs, isChanged, inForce }) => differs && (isChanged || inForce === undefined),
+    );
+  }
+
   /** The other nodes that lack those of this node's files that are not in force. */
   get lacking(): string[] {
     const ids = this.#agreements.flatMap((one) => (one.differs ? one.lacking(one.digest) : []));

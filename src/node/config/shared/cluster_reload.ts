@@ -28,7 +28,10 @@ interface Deps {
   readonly cluster: ClusterParts<'members' | 'nodeId'>;
   readonly calls: Calls;
   readonly reloader: Pick<ConfigReloader, 'reload'>;
-  readonly config: Pick<ClusterConfig, 'own' | 'settle' | 'isInForce' | 'isAlone' | 'lacking'>;
+  readonly config: Pick<
+    ClusterConfig,
+    'own' | 'settle' | 'isInForce' | 'isAlone' | 'awaitsMajority' | 'lacking'
+  >;
 }
 
 export class ClusterReload {
@@ -66,6 +69,10 @@ export class ClusterReload {
       lines.unshift(
         'This node has no quorum, and runs the files. Give them to the other nodes before they return.',
       );
+    else if (!config.isInForce && !config.awaitsMajority)
+      lines.unshift(
+        "The files are valid, but differ from those in force. This node runs the cluster's in their place.",
+      );
     else if (config.lacking.length > 0)
       lines.unshift(
         `The files are valid, and take effect when most nodes have them. They are missing on ${listed(config.lacking)}.`,
@@ -102,7 +109,7 @@ export class ClusterReload {
     return {
       configHash: digestOf(comparedSummary(config.own, cluster.members)),
       ...(Object.keys(policy).length > 0 && { policyHash: digestOf(policy) }),
-      ...(this.#isUpgraded && { inForce: config.isInForce }),
+      ...(this.#isUpgraded && { inForce: config.isInForce || config.isAlone }),
     };
   }
 

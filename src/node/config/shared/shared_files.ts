@@ -37,6 +37,8 @@ export class SharedFiles<V extends Version> {
   running: V | undefined;
   /** The node read changed files without a quorum, and has not had one for long since. */
   isAlone = false;
+  /** The node has run its present files without a quorum. If the others outvote them, work has stopped, which is no rollout. */
+  #hasRunAlone = false;
 
   constructor(kind: Kind<V>, kept: KeptFiles | undefined, deps: Deps) {
     this.#kind = kind;
@@ -54,9 +56,11 @@ export class SharedFiles<V extends Version> {
   /** `own` is undefined if the node runs without these files. It then takes no part. */
   read(own: V | undefined, hasQuorum: boolean): void {
     this.#keepOwn();
+    if (own?.fingerprint !== this.#own?.fingerprint) this.#hasRunAlone = false;
     this.#own = own;
     this.agreement.read(this.#kind.isLocal ? '' : (own?.fingerprint ?? ''));
     this.isAlone ||= !hasQuorum && this.agreement.isChanged;
+    this.#hasRunAlone ||= this.isAlone;
   }
 
   /** The digest of the version to run, or undefined for this node's own files. */
@@ -122,7 +126,8 @@ export class SharedFiles<V extends Version> {
   }
 
   problems(): Problem[] {
-    const message = this.agreement.staysDifferent ? this.#describe() : undefined;
+    const isOutvoted = this.#hasRunAlone && this.wanted !== undefined;
+    const message = this.agreement.staysDifferent || isOutvoted ? this.#describe() : undefined;
     return message === undefined ? [] : [{ code: 'config_mismatch', severity: 'warning', message }];
   }
 

@@ -11,7 +11,10 @@ import { verdictOf } from '../verdict.ts';
 import { Reporter, type ReporterDeps } from './reporter.ts';
 
 /** Lists the alerts that node "new" sends in 20 minutes, while node "old" runs 0.10.0 and has these problems. */
-async function alertsBesideOldNode(...problems: Problem[]): Promise<string[]> {
+const alertsBesideOldNode = (...problems: Problem[]): Promise<string[]> => alertsIn(80, problems);
+
+/** The same for so many rounds of 15 s. The node "old" is forgotten two rounds before the end if `isForgotten`. */
+async function alertsIn(rounds: number, problems: Problem[], isForgotten = false): Promise<string[]> {
   const clock = new VirtualClock();
   const members = Object.entries({ new: 10, old: 9 }).map(([id, protocolMax]) => ({
     state: 'alive',
@@ -27,7 +30,11 @@ async function alertsBesideOldNode(...problems: Problem[]): Promise<string[]> {
   const reporter = new Reporter({
     cluster: {
       nodeId: 'new',
-      members: { all: () => members, get: (id: string) => members.find(({ meta }) => meta.id === id) },
+      members: {
+        all: () => members,
+        get: (id: string) => members.find(({ meta }) => meta.id === id),
+        statusOf: (id: string) => (members.some(({ meta }) => meta.id === id) ? 'active' : 'forgotten'),
+      },
       shards: { table: () => ({ shards: [] }), standIn: () => 'new' },
       raft: { lacksQuorum: false, keyed: () => new Map(), propose: async () => undefined },
     },
@@ -47,13 +54,16 @@ async function alertsBesideOldNode(...problems: Problem[]): Promise<string[]> {
       externalUrl: '',
     }),
     async send(alerts: readonly PostedAlert[]) {
-      for (const { labels } of alerts)
-        sent.add([labels['alertname'], labels['code'], labels['instance']].join(' ').trim());
+      for (const { labels, endsAt } of alerts) {
+        const end = Date.parse(String(endsAt)) <= clock.nowMs() ? 'ended' : '';
+        sent.add([labels['alertname'], labels['code'], labels['instance'], end].join(' ').trim());
+      }
     },
     clock,
     log: { warn: ({ err }: { err: string }) => sent.add(err) },
   } as unknown as ReporterDeps);
-  for (let round = 0; round < 80; round++) {
+  for (let round = 0; round < rounds; round++) {
+    if (isForgotten && round === rounds - 2) members.pop();
     clock.advance(15_000);
     await setImmediate();
   }
@@ -74,6 +84,13 @@ test('the problems of a node of 0.10 page', async () => {
       'TorchringError replicas_refused old',
     ],
   );
+});
+
+test('the alerts of a forgotten node end at once', async () => {
+  assert.deepEqual(await alertsIn(80, [{ code: 'discovery_failed', severity: 'error', message: '' }], true), [
+    'TorchringError discovery_failed old',
+    'TorchringError discovery_failed old ended',
+  ]);
 });
 
 test('an upgrade pages nobody, also not for what only 0.10 takes for a fault', async () => {

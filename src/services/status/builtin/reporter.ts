@@ -172,8 +172,9 @@ export class Reporter {
       isSettled: (node) =>
         node === undefined
           ? nowMs - this.#awakeSinceMs >= settleMs.cluster
-          : readings.get(node) !== undefined &&
-            nowMs - (cluster.members.get(node)?.meta.startedAtMs ?? 0) >= settleMs.node,
+          : cluster.members.statusOf(node) === 'forgotten' ||
+            (readings.get(node) !== undefined &&
+              nowMs - (cluster.members.get(node)?.meta.startedAtMs ?? 0) >= settleMs.node),
       ruleNames,
       isLeftToRule: this.#leavesToRule(ruleNames, view, scraped ?? [], full.length > 0),
     });

@@ -82,6 +82,8 @@ test('files take effect when most nodes have them, and the nodes that differ are
       /^node-3: This node runs the cluster's .*\[v2\] are missing on node-3$/,
     );
 
+    assert.match(await c.requestReload(), /^The files are valid, but differ from those in force/);
+
     await a.reload(version('v3'));
     assert.equal(await scene.running(), 'v2 v2 v2', 'without a majority the last version stays');
     for (const node of [b, c]) node.write(version('v3'));
@@ -135,6 +137,7 @@ test('without a quorum a node keeps the version that it ran, until its own files
     await Promise.all([a.start(), b.start()]);
     await scene.cluster.whole();
     assert.equal(await scene.running(15_000), 'v2 v2 v2');
+    assert.match(scene.problems.join('\n'), /^node-3: This node's changed .*\[v3\]/);
   }));
 
 test('two nodes need the same files, unless one of them is down', () =>
