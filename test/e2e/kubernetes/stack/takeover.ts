@@ -314,6 +314,8 @@ async function goBackAndForward(scene: Scene): Promise<void> {
 }
 
 async function uninstall(): Promise<void> {
+  // Only the operator removes its finalizer, and Helm may delete the operator first.
+  await kubectl('delete', 'prometheus,alertmanager', '--all');
   await helm('uninstall', 'kps');
   await kubectl('delete', 'secret/torchring-cluster', 'scrapeconfig/shop');
   await kubectl('delete', 'pvc', '--all');
