@@ -162,7 +162,7 @@ export class Team {
     };
   }
 
-  /** The application's ScrapeConfig. */
+  /** The application's ScrapeConfig. One of another name has no token, and so gets no series that would raise the alerts again. */
   scrapeConfig(name = 'shop'): object {
     return {
       apiVersion: 'monitoring.coreos.com/v1alpha1',
@@ -170,7 +170,7 @@ export class Team {
       metadata: { name, labels: { release: 'kps' } },
       spec: {
         staticConfigs: [{ targets: [this.#address] }],
-        authorization: { credentials: { name: 'shop', key: 'token' } },
+        ...(name === 'shop' && { authorization: { credentials: { name: 'shop', key: 'token' } } }),
       },
     };
   }
