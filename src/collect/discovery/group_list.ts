@@ -79,7 +79,7 @@ function* listSteps<Group>(
 ): Steps<GroupList<Group>> {
   function* parse(list: string, isWhole: boolean, budget: InputBudget): Steps<Group[]> {
     const counted = (listed: ListedGroup): Group => {
-      budget.take(bytesOf.group + listed.targets.length * bytesOf.target);
+      budget.hold(bytesOf.group + listed.targets.length * bytesOf.target);
       return toGroup(listed);
     };
     // YAML values are slices of their text. Without a copy, each version of a file would live as long as one of its groups.

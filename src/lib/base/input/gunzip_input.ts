@@ -24,8 +24,9 @@ export async function gunzipInput(
     heldBytes += chunk.length;
     try {
       if (length > bytesMax) throw new RangeError();
+      budget.hold(chunk.length);
       // Joining the chunks copies them.
-      budget.take(2 * chunk.length);
+      budget.take(chunk.length);
       if (length > chunkBytes.max && 2 * heldBytes > inputBytesMax()) throw noRoomForInput(subject);
       chunks.push(chunk);
     } catch (error) {

@@ -10,6 +10,14 @@ const mebibyte = 2 ** 20;
 
 afterEach(() => limitInputs(Infinity));
 
+test('memory that a reader already holds counts towards its limit, but need not be free again', () => {
+  limitInputs(1000, (bytes) => bytes <= 200);
+  const budget = new InputBudget('the list');
+  for (let i = 0; i < 10; i++) budget.hold(100);
+  assert.throws(() => budget.hold(1), /would take more than 1000 bytes/);
+  assert.throws(() => new InputBudget('the list').take(300), /too little free memory/);
+});
+
 test('a small input is never refused, a large one must fit now, and a larger one never does', () => {
   limitInputs(1000, () => false);
   new InputBudget('it').take(250);

@@ -61,6 +61,8 @@ export class InputBudget {
   /** What errors call the input, such as `the request`. */
   readonly subject: string;
   #bytes = 0;
+  /** The part of `#bytes` that the node already sees as used. */
+  #residentBytes = 0;
   #grantedBytes = bytesMax * share.unasked;
 
   constructor(subject: string) {
@@ -73,10 +75,17 @@ export class InputBudget {
     if (this.#bytes > this.#grantedBytes) this.#grant();
   }
 
+  /** Counts memory that the reader has just allocated, and keeps. Throws InputLimitError. */
+  hold(bytes: number): void {
+    this.#residentBytes += bytes;
+    this.take(bytes);
+  }
+
   #grant(): void {
     if (this.#bytes > bytesMax) throw tooLargeInput(this.subject);
-    // Part of what was counted earlier is only allocated after the reader has finished, so all of it must be free.
-    if (reserve?.(this.#bytes) === false) throw noRoomForInput(this.subject);
+    // Part of what was taken earlier is only allocated after the reader has finished, so all of it must be free.
+    const neededBytes = Math.max(this.#bytes - this.#residentBytes, bytesMax * share.step);
+    if (reserve?.(neededBytes) === false) throw noRoomForInput(this.subject);
     this.#grantedBytes = Math.min(bytesMax, this.#bytes + bytesMax * share.step);
   }
 }

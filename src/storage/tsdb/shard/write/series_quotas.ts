@@ -245,7 +245,10 @@ export class SeriesQuotas {
   }
 
   #allowanceOf({ key, granted, limit }: Group): number {
-    return granted ?? (!this.hasCurrentGrant && this.fullGroups.has(key) ? 0 : limit.maxSeries * this.share);
+    const byDefault = !this.hasCurrentGrant && this.fullGroups.has(key) ? 0 : limit.maxSeries * this.share;
+    // Without a leader, no grant follows the shards that a worker gains, and a team must still be able to replace its series.
+    const isOutdated = !this.hasCurrentGrant && limit.boundsChurnOf !== undefined;
+    return isOutdated ? Math.max(granted ?? 0, byDefault) : (granted ?? byDefault);
   }
 
   #groupOf(limit: Limit, labels: Labels): Group {
