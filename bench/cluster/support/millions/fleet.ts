@@ -47,9 +47,9 @@ interface Body {
 }
 
 function bodyOf({ series, isBroken }: Job, age: number, key: string): Body {
-  const valueOf = (one: Series): number => (isBroken && one.name === healthMetric ? 0 : valueAt(one, age));
-  const shared = Buffer.from(exposition(series.slice(ownSeriesPerPod), valueOf));
-  const own = exposition(series.slice(0, ownSeriesPerPod), valueOf);
+  const current = (one: Series): number => (isBroken && one.name === healthMetric ? 0 : valueAt(one, age));
+  const shared = Buffer.from(exposition(series.slice(ownSeriesPerPod), current));
+  const own = exposition(series.slice(0, ownSeriesPerPod), current);
   return { key, own, shared, deflated: deflateRawSync(shared) };
 }
 

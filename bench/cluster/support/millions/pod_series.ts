@@ -49,13 +49,13 @@ export function labelsIn(pod: string, { name, labels }: Series): Record<string, 
   return { ...labels, ...(peer !== undefined && { peer }), __name__: name };
 }
 
-export function exposition(series: readonly Series[], valueOf: (one: Series) => number): string {
+export function exposition(series: readonly Series[], current: (one: Series) => number): string {
   const lines: string[] = [];
   for (const [family, members] of Map.groupBy(series, familyOf)) {
     lines.push(`# TYPE ${family}`);
     for (const one of members) {
       const labels = Object.entries(one.labels).map(([name, value]) => `${name}="${value}"`);
-      lines.push(`${one.name}${labels.length === 0 ? '' : `{${labels.join()}}`} ${valueOf(one)}`);
+      lines.push(`${one.name}${labels.length === 0 ? '' : `{${labels.join()}}`} ${current(one)}`);
     }
   }
   return `${lines.join('\n')}\n`;
