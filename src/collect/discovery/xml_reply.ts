@@ -7,20 +7,12 @@ const elementBytes = 500;
 
 /** The parser that it returns throws InputLimitError too. With `isValidated`, it refuses a text that is not well formed. */
 export function xmlParser<T>(options: X2jOptions): (text: string, isValidated?: boolean) => T {
-  let budget: InputBudget | undefined;
-  const parser = new XMLParser({
-    parseTagValue: false,
-    trimValues: false,
-    htmlEntities: true,
-    ...options,
-    updateTag(name) {
-      budget?.take(elementBytes);
-      return name;
-    },
-  });
+  const parser = new XMLParser({ parseTagValue: false, trimValues: false, htmlEntities: true, ...options });
   return (text, isValidated = false) => {
-    budget = new InputBudget('the response');
-    budget.take(2 * text.length);
+    let elements = 0;
+    for (let at = text.indexOf('<'); at >= 0; at = text.indexOf('<', at + 1))
+      if (text[at + 1] !== '/') elements++;
+    new InputBudget('the response').take(2 * text.length + elements * elementBytes);
     return parser.parse(text, isValidated);
   };
 }

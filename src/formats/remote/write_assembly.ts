@@ -421,6 +421,11 @@ export class WriteAssembly {
     if (!metadata.metric.startsWith(notePrefix)) this.#metadata.push(metadata);
   }
 
+  /** Throws InputLimitError if so many more series cannot fit. */
+  expectSeries(count: number): void {
+    this.budget.expect(count * bytesOf.series);
+  }
+
   /** Counts a series that is not cached, and returns the limit that it exceeds, if any. Throws InputLimitError. */
   countSeries(flat: readonly string[]): string | undefined {
     this.budget.take(bytesOf.series);

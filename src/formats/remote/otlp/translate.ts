@@ -278,6 +278,7 @@ export class Translation {
   }
 
   #defineWithBounds(name: string, boundedName: string, label: string): void {
+    this.#assembly.expectSeries(this.#point.bounds.view().length);
     const base = this.#pointLabels();
     this.#known.define([
       this.#labelsOf(base, `${name}_sum`),

@@ -81,6 +81,11 @@ export class InputBudget {
     this.take(bytes);
   }
 
+  /** Refuses an input that will take at least this much more, before it fills the node. Throws InputLimitError. */
+  expect(bytes: number): void {
+    if (this.#bytes + bytes > bytesMax) throw tooLargeInput(this.subject);
+  }
+
   #grant(): void {
     if (this.#bytes > bytesMax) throw tooLargeInput(this.subject);
     // Part of what was taken earlier is only allocated after the reader has finished, so all of it must be free.
