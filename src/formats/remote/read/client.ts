@@ -107,15 +107,20 @@ export function* sampledSeries(
   isLenient = false,
 ): Generator<SeriesColumns> {
   const reader = new ProtoReader(uncompressBody(body, bytesMax));
+  const eachSeries = (visit: (end: number) => void): void => {
+    reader.seek(0);
+    eachMessage(reader, reader.length, 0x0a, (resultEnd) =>
+      eachMessage(reader, resultEnd, 0x0a, (end) => {
+        visit(end);
+        reader.seek(end);
+      }),
+    );
+  };
+  let count = 0;
+  eachSeries(() => count++);
+  new InputBudget('the response').take(count * bytesOf.object);
   const windows: [number, number][] = [];
-  const budget = new InputBudget('the response');
-  eachMessage(reader, reader.length, 0x0a, (resultEnd) =>
-    eachMessage(reader, resultEnd, 0x0a, (end) => {
-      budget.take(bytesOf.object);
-      windows.push([reader.at, end]);
-      reader.seek(end);
-    }),
-  );
+  eachSeries((end) => windows.push([reader.at, end]));
   for (const [start, end] of windows) {
     reader.seek(start);
     yield readSampled(reader, end, isLenient);
