@@ -96,12 +96,20 @@ test(
       TestNode,
       TestNode,
     ];
-    await a.waitFor('a warning', () => a.hasProblem('memory_headroom_low'), 180_000, 1_000);
+    let rounds = 200;
+    // The limit was measured with the garbage of a replay, whose place further series take.
+    const isWarning = async (): Promise<boolean> => {
+      if (Math.max(...[a, b, c].map(usedMebibytes)) >= 0.65 * limit)
+        return a.hasProblem('memory_headroom_low');
+      assert.equal(await writeRound(a, rounds++), 204);
+      return false;
+    };
+    await a.waitFor('a warning', isWarning, 300_000, 500);
     context.diagnostic(`${[a, b].map(usedMebibytes)} of ${limit} MiB`);
     await c.kill();
     await a.waitFor('replicas are refused', () => a.hasProblem('replicas_refused'), 180_000, 1_000);
     context.diagnostic(`${[a, b].map(usedMebibytes)} of ${limit} MiB`);
-    await assertStored(a, 200);
+    await assertStored(a, rounds);
     await c.restart();
     await a.waitFor('all shards have two replicas', async () =>
       (await a.view()).shards.every(({ inSync }) => inSync.length >= 2),
