@@ -16,6 +16,8 @@ const reportAgeMs = { fresh: 5_000, max: 30_000 } as const;
 const probationMs = { first: 30_000, max: 32 * 60_000, forgottenAfter: 60 * 60_000 } as const;
 /** A delay has moved with the work if it ends this soon after a demotion, and appears this soon on another node. */
 const movedWithinMs = 20_000;
+/** Nodes report the waits of a CPU shortage for this long after it has ended. */
+const afterShortageMs = 10_000;
 /** From causes to their effects. */
 const symptoms: readonly Symptom[] = ['wal', 'raftLog', 'worker', 'link', 'flapping', 'egress'];
 
@@ -38,6 +40,7 @@ export class HealthKeeper {
   readonly reports: Map<string, Dated<HealthReport>> = new Map();
   readonly #settings: KeeperSettings;
   readonly #startMs: number;
+  #shortageMs = Number.NEGATIVE_INFINITY;
   #sickSinceMs = new Map<string, number>();
   #egress: readonly Dated<Finding>[] = [];
   #egressSinceMs = new Map<string, number>();
@@ -117,7 +120,8 @@ export class HealthKeeper {
     for (const node of ids)
       if (presence.isFlapping(node, nowMs) && !found.some((one) => one.node === node))
         found.push({ node, symptom: 'flapping', peers: [], waitMs: 0, usualMs: 0, atMs: nowMs });
-    if (starvedCount(this.reports.values()) === 0) return found;
+    if (starvedCount(this.reports.values()) > 0) this.#shortageMs = nowMs;
+    if (nowMs - this.#shortageMs >= afterShortageMs) return found;
     // The shortage explains neither the disk of a node that has CPU, nor a fault for which it was demoted before.
     const isOwnFault = ({ node, symptom }: Finding): boolean =>
       this.reports.get(node)?.isStarved !== true &&
