@@ -398,7 +398,7 @@ export const testedMutations: readonly Mutation[] = [
     ['deletions', 'storage/tsdb/shard/maintenance/deletions', 'sync: true, ', '', '^level'],
     ['the former log file of an engine', 'lib/disk/log_syncer', 'logs.slice(0, -1)', '[]', '^level'],
     ['new directories', 'lib/disk/files', 'await syncDirectory(dirname(made));', ';', '^level'],
-    ['replaced files', 'lib/disk/files', 'contents, { flush: true }', 'contents', '^level'],
+    ['replaced files', 'lib/disk/files', '{ flush: true, mode }', '{ mode }', '^level'],
   ),
   ...noticedBy('access', 'test/e2e/access/two_teams.test.ts', [
     'exemplars ignore the scope',

@@ -86,8 +86,9 @@ export class EgressScene {
 
   async status(): Promise<string> {
     const { verdict } = await this.leader.use(({ status }) => status.view());
+    // Each node signs its requests with a secret of its own, so the files differ on purpose.
     return verdict.problems
-      .filter(({ code }) => code !== 'cluster_unauthenticated')
+      .filter(({ code }) => code !== 'cluster_unauthenticated' && code !== 'config_mismatch')
       .map(({ code, reason }) => `${code}: ${reason}`)
       .join('\n');
   }
