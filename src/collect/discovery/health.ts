@@ -1,5 +1,5 @@
 /** Reports a failing provider in the log and as the problem `discovery_failed`. */
-import { errorText, type Logger } from '../../lib/base/index.ts';
+import { errorText, type Logger, type Problem } from '../../lib/base/index.ts';
 import type { DiscoveryMetrics } from './metrics.ts';
 
 export interface HealthDeps {
@@ -30,13 +30,15 @@ export class ProviderHealth {
   report(failures: readonly unknown[]): void {
     this.#withdraw?.();
     this.#deps.onHealth?.(this, failures[0]);
-    this.#withdraw = this.#deps.metrics.problems.watch(() =>
-      failures.map((failure) => ({
+    // Only the texts are kept, since an error holds on to the variables of its stack, such as a whole response.
+    const problems = failures.map(
+      (failure): Problem => ({
         code: 'discovery_failed',
         severity: 'error',
         message: `Service discovery (${this.#mechanism}) failed: ${errorText(failure)}`,
-      })),
+      }),
     );
+    this.#withdraw = this.#deps.metrics.problems.watch(() => problems);
   }
 
   /** Call after a success, and when the provider stops. */

@@ -193,6 +193,11 @@ export class WriteAssembly {
     return this.#memory.known;
   }
 
+  /** The memory of the series cache, and of what a refused request has left. */
+  get heldBytes(): number {
+    return this.known.heldBytes + this.columns.heldBytes + this.#objects * bytesOf.object;
+  }
+
   /** Whether to call `forget` before the next batch. */
   get isCacheObsolete(): boolean {
     return this.known.isObsolete(this.#budgetBytes());
@@ -209,17 +214,21 @@ export class WriteAssembly {
     this.#memory.follow(this.#placement?.());
     this.#memory.known.beginRequest(this.#budgetBytes());
     this.#memory.roster.begin(undefined);
-    this.#exemplars = [];
-    this.#metadata = [];
+    this.#dropObjects();
     this.#zeroSamplesAt = [];
-    this.#seriesExemplars = [];
-    this.#objects = 0;
     this.budget = new InputBudget('the request');
     this.#grantedSamples = samplesPerLot;
     this.#rejected = 0;
     this.#firstError = undefined;
     this.#relabeled = undefined;
     this.#histogramAt = -1;
+  }
+
+  #dropObjects(): void {
+    this.#exemplars = [];
+    this.#metadata = [];
+    this.#seriesExemplars = [];
+    this.#objects = 0;
   }
 
   finish(startTimes?: Float64Array): DecodedRemoteWrite {
@@ -236,6 +245,7 @@ export class WriteAssembly {
     };
     const batch = withStartZeros(unmarked, this.#zeroSamplesAt);
     this.#origins.set(batch, { memory, roster });
+    this.#dropObjects();
     if (batch.refs.length > 0) memory.known.endRequest(batch.timestamps[0] as number);
     return {
       batch,

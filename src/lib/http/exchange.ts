@@ -57,8 +57,8 @@ export class RetryableError extends Error {
   }
 }
 
-/** The chunks of a body, their joined copy, and the text or objects made of that. */
-const bodyCopies = 3;
+/** The chunks of a body are joined into a copy, and that becomes text or objects. */
+const laterCopies = 2;
 
 /** Takes a body up to a size. With a budget, `take` throws InputLimitError. */
 export class BodyBeginning {
@@ -73,7 +73,8 @@ export class BodyBeginning {
   }
 
   readonly take: TakeChunk = (chunk) => {
-    this.#budget?.take(bodyCopies * chunk.length);
+    this.#budget?.hold(chunk.length);
+    this.#budget?.take(laterCopies * chunk.length);
     this.#chunks.push(chunk);
     this.#length += chunk.length;
     return !this.isCut;

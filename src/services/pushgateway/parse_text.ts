@@ -43,9 +43,11 @@ export const bytesOf = { metric: 700, byte: 12 } as const;
 
 export function* parseText(body: Buffer, limit: number = linesMax): Steps<ParsedFamily[]> {
   const families: Families = new Map();
+  const lines = lineCount(body);
+  if (lines > limit) throw new PushError(413, `the body has more than ${limit} lines`);
   const budget = new InputBudget('the push');
+  budget.expect(lines * bytesOf.metric + (body.length - lines) * bytesOf.byte);
   for (let at = 0, number = 1; at < body.length; number++) {
-    if (number > limit) throw new PushError(413, `the body has more than ${limit} lines`);
     const end = body.indexOf('\n', at);
     const bytes = body.subarray(at, end < 0 ? body.length : end);
     at += bytes.length + 1;
@@ -67,6 +69,12 @@ export function* parseText(body: Buffer, limit: number = linesMax): Steps<Parsed
       type,
       metrics: [...metrics.values()],
     }));
+}
+
+function lineCount(body: Buffer): number {
+  let count = 0;
+  for (let at = 0; at < body.length; count++) at = body.indexOf(0x0a, at) + 1 || body.length;
+  return count;
 }
 
 function familyOf(name: string, families: Families): OpenFamily {

@@ -4,6 +4,7 @@ import * as fc from 'fast-check';
 import { emptyTable } from '../../cluster/index.ts';
 import { RemoteWriteDecoder } from '../../formats/remote/index.ts';
 import { encodeRemoteWrite, encodeWriteRequest } from '../../formats/remote/testing/encode_write.ts';
+import { InputLimitError, limitInputs } from '../../lib/base/index.ts';
 import { Labels, placementShard, type WriteBatch, WriteBatchBuilder } from '../../lib/model/index.ts';
 import { BatchSplitter, Placer } from './batch_split.ts';
 import { emptyOutcome } from './ingest_outcome.ts';
@@ -133,4 +134,22 @@ test('a spread series is not placed or looked up again', () => {
   };
   refsOf([1, 5, 7]);
   assert.deepEqual(refsOf([7, 11, 1, 5]), [-1, 1, 5, 7]);
+});
+
+test('a refused request leaves nothing behind, and costs a larger cache nothing', (context) => {
+  context.after(() => limitInputs(Number.POSITIVE_INFINITY));
+  const decoders = new Decoders(() => 2 ** 30, { table: emptyTable(16) });
+  const sender = { key: 'a', rules: { protocol: 1, zeroSamples: false } } as const;
+  const send = (from: number, count: number): unknown =>
+    decoders.decode(sender, encodeWriteRequest(batchOf(Array.from({ length: count }, (_, i) => from + i))));
+  send(0, 100);
+  limitInputs(2 ** 22);
+  assert.throws(() => send(0, 20_000), InputLimitError);
+  assert.equal(decoders.heldBytes, 0);
+  limitInputs(2 ** 30);
+  send(0, 50_000);
+  const { heldBytes } = decoders;
+  limitInputs(2 ** 22);
+  assert.throws(() => send(50_000, 20_000), InputLimitError);
+  assert.ok(decoders.heldBytes >= heldBytes);
 });

@@ -46,9 +46,8 @@ export class OtlpDecoder {
     }
   }
 
-  /** The memory of the series cache. */
   get heldBytes(): number {
-    return this.#assembly.known.heldBytes;
+    return this.#assembly.heldBytes;
   }
 
   /** Called once the batch is stored or abandoned. `isHeld`: its columns may still be read. */

@@ -99,6 +99,8 @@ function readLabel(reader: ProtoReader, end: number, isLenient: boolean): [strin
 
 /** The memory of a sample, and of a series, label, chunk or histogram without its contents. */
 const bytesOf = { sample: 64, object: 160 } as const;
+/** A series of this size becomes a few megabytes at most. */
+const uncountedBytesMax = 2 ** 16;
 
 /** Decodes a snappy block of `ReadResponse`. Throws when it is malformed, or larger than `bytesMax` uncompressed. */
 export function* sampledSeries(
@@ -127,15 +129,27 @@ export function* sampledSeries(
   }
 }
 
+/** Reserves the memory of the series at the cursor, and leaves the cursor there. */
+function reserveSeries(reader: ProtoReader, end: number): void {
+  const start = reader.at;
+  if (end - start <= uncountedBytesMax) return;
+  let bytes = 0;
+  eachField(reader, end, (tag) => {
+    bytes += tag === 0x12 ? bytesOf.sample : bytesOf.object;
+    return false;
+  });
+  reader.seek(start);
+  new InputBudget('a series of the response').take(bytes);
+}
+
 /** Floats and histograms are separate lists, so the samples may be out of order. */
 function readSampled(reader: ProtoReader, end: number, isLenient: boolean): SeriesColumns {
   const pairs: [string, string][] = [];
   const times: number[] = [];
   const words: number[] = [];
   let histograms: HistogramPacker | undefined;
-  const budget = new InputBudget('a series of the response');
+  reserveSeries(reader, end);
   eachField(reader, end, (tag) => {
-    budget.take(tag === 0x12 ? bytesOf.sample : bytesOf.object);
     if (tag === 0x0a) return pairs.push(readLabel(reader, reader.window(end), isLenient));
     if (tag === 0x12) return readSample(reader, reader.window(end), times, words);
     if (tag !== 0x22) return false;

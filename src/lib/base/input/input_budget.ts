@@ -41,11 +41,6 @@ export function limitInputs(bytes: number, reserveOnNode?: Reserve): void {
 
 export const inputBytesMax = (): number => bytesMax;
 
-/** Has this thread collect its garbage if the node is nearly full. For work that leaves much of it, and does not pause. */
-export function makeRoomForInput(): void {
-  reserve?.(bytesMax * share.unasked);
-}
-
 export function tooLargeInput(subject: string): InputLimitError {
   const reason =
     bytesMax < bytesCap

@@ -48,6 +48,12 @@ export class BatchColumns {
     return this.#count;
   }
 
+  /** The memory of a batch that was begun and not finished. */
+  get heldBytes(): number {
+    const { refs, timestamps, values } = this.#memory;
+    return refs.byteLength + timestamps.byteLength + values.byteLength + (this.#histograms?.byteLength ?? 0);
+  }
+
   /** The values of the samples added so far. The array is replaced when the columns grow. */
   get values(): Float64Array {
     return this.#memory.values;

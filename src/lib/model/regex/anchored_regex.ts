@@ -4,7 +4,7 @@
  * node. Patterns that are no more than literals and wildcards, most of them, never reach the engine.
  */
 import type { RE2JS, Matcher as Re2Matcher } from 're2js';
-import { errorText, inputBytesMax, tooLargeInput } from '../../base/index.ts';
+import { errorText, InputBudget, inputBytesMax, tooLargeInput } from '../../base/index.ts';
 import { BadRegexError, RegexLimitError } from '../errors.ts';
 import { seriesLengthMax } from '../labels/series_size.ts';
 import { re2 } from './engine.ts';
@@ -22,8 +22,11 @@ const cachedAtomsMax = 200_000;
 /** Longer patterns are compiled anew each time, so that the cache stays small. */
 const cachedLengthMax = 4096;
 
-/** The memory of compiling an atom, and of matching with one group for each atom. */
-const bytesOf = { atom: 500, groupAtom: 32 } as const;
+/**
+ * Compiling takes memory for each atom, and matching with groups for each pair of a group and an atom. Building a state of
+ * the engine leaves garbage for each branch that is open in it.
+ */
+const bytesOf = { atom: 500, groupAtom: 32, branch: 200 } as const;
 /** In one request. Compiling one takes 10 KB, and up to a millisecond. */
 const unicodeClassesMax = 1_000;
 const unicodeClass = /\\p|-(?:\\x\{|[\u0100-\uffff])/gi;
@@ -47,12 +50,21 @@ class Program {
   readonly atoms: number;
   /** Where the shape says all, when the engine is needed first. */
   compiled: RE2JS | undefined;
+  #branches: number | undefined;
 
   constructor(pattern: string, atoms: number) {
     this.pattern = pattern;
     this.atoms = atoms;
     this.shape = shapeOf(pattern);
     this.texts = new Set(this.shape?.texts);
+  }
+
+  /** How many branches can be open at every character. Without a loop, alternatives are open only where they begin. */
+  get branches(): number {
+    const { pattern, atoms } = this;
+    this.#branches ??=
+      Math.max(0, atoms - pattern.length) + countOf(pattern, /[*+]/.test(pattern) ? /[?*+|]/g : /\?/g);
+    return this.#branches;
   }
 
   get engine(): RE2JS {
@@ -76,6 +88,8 @@ export class AnchoredRegex {
   /** Matches of longer texts are timed. */
   readonly #untimedLengthMax: number;
   #verdicts: Map<string, boolean> | undefined;
+  /** The most garbage that memory has been reserved for. */
+  #garbageBytes = 0;
 
   private constructor(program: Program, isOfRequest: boolean) {
     const { pattern, shape, atoms } = program;
@@ -193,6 +207,7 @@ export class AnchoredRegex {
   }
 
   #timed<T>(text: string, match: () => T): T {
+    this.#reserveGarbage(text.length);
     try {
       return timedMatch(this.#program.atoms, text.length, match);
     } catch (error) {
@@ -200,6 +215,14 @@ export class AnchoredRegex {
       this.#program.compiled = undefined;
       throw error;
     }
+  }
+
+  /** During a match only V8 can collect garbage, and it waits until the heap has doubled. Later matches use the same memory again. */
+  #reserveGarbage(length: number): void {
+    const bytes = Math.min(inputBytesMax(), this.#program.branches * length * bytesOf.branch);
+    if (bytes <= 2 * this.#garbageBytes) return;
+    new InputBudget('the regular expression').take(bytes);
+    this.#garbageBytes = bytes;
   }
 
   /** As test, always by the engine: what the fast paths are held against. */

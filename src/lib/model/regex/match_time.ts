@@ -2,7 +2,7 @@
  * Limits how long the regular expressions of requests block a thread. The engine's time is linear in the text, but also in
  * the pattern, and most loops over label values cannot pause.
  */
-import { InputLimitError, makeRoomForInput, systemClock } from '../../base/index.ts';
+import { InputLimitError, systemClock } from '../../base/index.ts';
 
 const blockedMsMax = 1_000;
 /** A step is one atom of the pattern for one character of the text. A match with fewer is not worth timing. */
@@ -11,8 +11,6 @@ export const timedStepsMin = 10_000;
 const interrupted = { stepsMin: 2_000_000, lengthMin: 64 } as const;
 /** A faster match has found the engine's states in its cache. */
 const slowMs = 0.1;
-/** Slow matches leave about ten megabytes of garbage in this time. */
-const garbageMs = 100;
 
 /** The slow matches since the thread last paused, and its CPU time after the first. */
 let run: { ms: number; readonly cpuMs: number } | undefined;
@@ -45,7 +43,6 @@ export function timedMatch<T>(atoms: number, length: number, match: () => T): T 
       run = undefined;
     });
   }
-  if ((run.ms % garbageMs) + tookMs >= garbageMs) makeRoomForInput();
   run.ms += tookMs;
   // The clock also runs while the thread waits for a core.
   if (run.ms > blockedMsMax && cpuMs() - run.cpuMs > blockedMsMax) throw tooSlow();

@@ -28,6 +28,8 @@ export const requestBytesMax: number = 64 * 1024 * 1024;
  * together, the sender with the most refused samples loses its cache.
  */
 const limitedMax = 20_000;
+/** A refused request that has made its decoder this many times as large costs the sender its cache, so that nothing of it stays. */
+const refusedGrowthMax = 1.5;
 const decodersMax = 1_024;
 /** The estimated memory of a decoder whose cache is empty. */
 const decoderBytes = 20_000;
@@ -151,7 +153,8 @@ export class Decoders {
       return decode();
     } catch (error) {
       // A bug may have left the cache half updated.
-      if (!(error instanceof RemoteRequestError || error instanceof InputLimitError)) this.#forget([key]);
+      const isBug = !(error instanceof RemoteRequestError || error instanceof InputLimitError);
+      if (isBug || decoder.heldBytes > refusedGrowthMax * this.#bytes.sizeOf(key)) this.#forget([key]);
       throw error;
     } finally {
       if (this.#decoders.has(key))
