@@ -5,7 +5,8 @@ import { Labels } from '../lib/model/index.ts';
 import { type MemoryUser, Reservation } from '../lib/promql/index.ts';
 import { VirtualClock } from '../lib/runtime/testing/index.ts';
 import { SeriesReserve } from '../storage/tsdb/index.ts';
-import { bodyMemory, MemoryAccount } from './memory_account.ts';
+import { bodyMemory } from './body_memory.ts';
+import { MemoryAccount } from './memory_account.ts';
 import { defaultBudgets } from './memory_budgets.ts';
 import { ledgerTable } from './read_ledger.ts';
 
@@ -72,15 +73,21 @@ test('queries are refused first, then new series, then rules, and all are accept
 /** Two workers of a node with a limit of 100 MiB, of which 60 are in use. */
 function workers() {
   const [clock, table] = [new VirtualClock(), ledgerTable(2)];
-  const process = { used: 60, buffers: 0, calls: [] as string[] };
+  const process = { used: 60, buffers: 0, freed: 0, calls: [] as string[] };
   const memory = {
     usedBytes: () => process.used * mebibyte,
     threadBytes: () => 0,
     heapShare: () => 0,
     bufferBytes: () => process.buffers * mebibyte,
-    collect: () => undefined,
-    collectLater: () => void process.calls.push('collect'),
-    trim: () => process.calls.push('trim') > 0,
+    collect(urgency: string) {
+      process.calls.push('collect');
+      if (urgency !== 'idle') clock.advance(10);
+      return urgency === 'idle' ? ('begun' as const) : undefined;
+    },
+    trim() {
+      [process.used, process.freed] = [process.used - process.freed, 0];
+      return process.calls.push('trim') > 0;
+    },
   };
   const start = (row: number) => new MemoryAccount(100 * mebibyte, clock, memory, undefined, { table, row });
   return { a: start(1), b: start(2), start, clock, process };
@@ -202,13 +209,13 @@ test('discarded memory is collected once it adds up, unless the node is at most 
   assert.deepEqual(callsAfter(10), []);
 });
 
-test('where freed buffers can be trimmed, queries get only the room that the trim makes', () => {
+test('freed buffers are returned before a query is refused, also between collections', () => {
   const { a, process } = workers();
-  Object.assign(process, { used: 83, buffers: 20 });
-  assert.equal(fits(a, 'query', 0.5), true);
-  process.buffers = 0;
+  process.used = 83;
   assert.deepEqual([fits(a, 'query', 0.5), process.calls], [true, []]);
-  assert.deepEqual([fits(a, 'query', 3), process.calls[0]], [false, 'trim']);
+  assert.deepEqual([fits(a, 'query', 3), process.calls.splice(0)], [false, ['collect', 'trim']]);
+  process.freed = 20;
+  assert.deepEqual([fits(a, 'query', 3), process.calls], [true, ['trim']]);
 });
 
 test('a rule cannot take all that is free at once', () => {
@@ -405,22 +412,6 @@ test('the garbage that a background collection has freed does not delay the next
     most = Math.max(most, account.usedBytes);
   }
   assert.equal(most, 925);
-});
-
-test('queries may reuse freed buffers that the allocator has kept, but not those that it has returned', () => {
-  const { refusedAt } = nodeWith();
-  const readings = [
-    [85, 40],
-    [85, 5],
-    [85, 39],
-    [89, 5],
-    [40, 5],
-    [85, 5],
-  ] as const;
-  assert.deepEqual(
-    readings.map(([used, buffers]) => refusedAt({ used, buffers })),
-    ['queries', '', 'queries', 'queries,series', '', 'queries'],
-  );
 });
 
 test('memory that moved shards have vacated ends the refusals, except right below the limit', () => {

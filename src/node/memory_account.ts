@@ -3,26 +3,21 @@
  * memory of the same process, and share one ledger of what reads have reserved.
  */
 
-import { openSync, readSync } from 'node:fs';
-import { getHeapStatistics } from 'node:v8';
 import {
-  beginShrinking,
-  type Capacity,
   type Clock,
-  collectAfterRead,
   hurryLongWork,
   limitInputs,
   type MemoryClass,
   type MemoryUse,
   marginBytes,
-  reclaimRoomFor,
   roomFor,
   type Timer,
-  youngBytes,
 } from '../lib/base/index.ts';
 import type { MemoryRefusal, MemoryUser } from '../lib/promql/index.ts';
-import { returnFreedMemory } from './allocator.ts';
+import { bodyMemory } from './body_memory.ts';
 import { freeMemoryBytes } from './free_memory.ts';
+import { GarbageCollector } from './garbage_collector.ts';
+import { type ProcessMemory, processMemory } from './process_memory.ts';
 import { type LedgerRow, type LedgerTable, ledgerTable, ReadLedger } from './read_ledger.ts';
 import { YoungRegrowth } from './young_regrowth.ts';
 
@@ -36,29 +31,8 @@ const reuseMsOf = (roomBytes: number, { min, max }: { min: number; max: number }
   Math.min(max, Math.max(min, roomBytes / takenBytesPerMs));
 /** With `--memory.shared`, the node leaves half of the machine's free memory to other processes, but no more than this. */
 const keptForOthersBytesMax = 256 * 2 ** 20;
-/** After a forced collection of 50 ms, the next one waits 20 times as long, so that they take 5% of the thread's time. */
-const collectionSpacing = 20;
-/**
- * The next collection does not wait if the thread has grown by a quarter of the node's free memory since the last one.
- * Each thread's garbage lowers that allowance for all, so together they cannot use the memory up. The allowance stays
- * between an eighth and half of a margin. See memory_room.ts for margins.
- */
-const garbageShare = { ofFree: 1 / 4, min: 1 / 8, max: 1 / 2 } as const;
-/**
- * A larger heap is collected in the background, because a full stop would block the thread for too long. The thread keeps
- * allocating meanwhile, so a node that is over 88% full accepts a longer stop.
- */
-const collectedAtOnceBytesMax = { usual: 96 * 2 ** 20, urgent: 160 * 2 ** 20 } as const;
 /** Work that never asks for memory makes garbage too. So for a second after a thread has seen the node nearly full, it checks every 50 ms. */
 const watch = { intervalMs: 50, lengthMs: 1_000 } as const;
-const backgroundSpacingMs = 2_000;
-/** A collection in the background has usually ended after this long. */
-const backgroundCollectionMs = 1_500;
-/**
- * A trim returns freed memory to the system. It is skipped while the freed buffers take less than this share of a
- * margin.
- */
-const trimmedShare = 1 / 8;
 /** `tidy` skips a thread with less off-heap memory than this, which is what about 600,000 series take. */
 const tidiedBytesMin = 256 * 2 ** 20;
 
@@ -68,74 +42,6 @@ const tidiedBytesMin = 256 * 2 ** 20;
  */
 const lendableBytes = (use: MemoryUse): number =>
   2 * Math.max(0, Math.min(marginBytes(use.limitBytes), roomFor('essential', use)));
-
-function garbageAllowanceBytes({ limitBytes, usedBytes }: MemoryUse): number {
-  const [{ ofFree, min, max }, margin] = [garbageShare, marginBytes(limitBytes)];
-  return Math.max(min * margin, Math.min(max * margin, ofFree * (limitBytes - usedBytes)));
-}
-
-interface ProcessMemory {
-  usedBytes(): number;
-  /** This thread's memory outside the JavaScript heap. */
-  bufferBytes(): number;
-  /** This thread's heap and buffers, garbage included. */
-  threadBytes(): number;
-  /** The resident part of this thread's young generation. */
-  youngBytes?(): number;
-  /** Less garbage is not worth an early collection. With a tiny limit, a thread would otherwise do little else. */
-  readonly garbageBytesMin?: number;
-  /** How full this thread's JavaScript heap is, from 0 to 1. */
-  heapShare(): number;
-  /** Frees this thread's garbage. Returns `begun` if that goes on in the background. */
-  collect(isUrgent: boolean): 'begun' | undefined;
-  /** Begins a collection that does not stop the thread. */
-  collectLater?(): void;
-  /** Gives freed memory back to the system. Returns false where that is not possible. */
-  trim?(): boolean;
-}
-
-/** Stays open, because opening it costs more than reading it. */
-let statusFile: number | undefined;
-let statusBytes: Buffer | undefined;
-
-function readStatus(): string {
-  statusFile ??= openSync('/proc/self/status', 'r');
-  statusBytes ??= Buffer.alloc(16 << 10);
-  return statusBytes.toString('latin1', 0, readSync(statusFile, statusBytes, { position: 0 }));
-}
-
-const processMemory: ProcessMemory = {
-  usedBytes() {
-    try {
-      // Resident memory also counts mapped storage files, which the kernel reclaims before it kills a process.
-      const kilobytes = /^RssAnon:\s*(\d+)/m.exec(readStatus())?.[1];
-      return kilobytes === undefined ? process.memoryUsage.rss() : Number(kilobytes) * 1024;
-    } catch {
-      return process.memoryUsage.rss();
-    }
-  },
-  bufferBytes: () => getHeapStatistics().external_memory,
-  threadBytes() {
-    const heap = getHeapStatistics();
-    return heap.used_heap_size + heap.external_memory;
-  },
-  youngBytes: () => youngBytes('physical_space_size'),
-  garbageBytesMin: 2 * 2 ** 20,
-  heapShare() {
-    const heap = getHeapStatistics();
-    return heap.used_heap_size / heap.heap_size_limit;
-  },
-  collect(isUrgent) {
-    if (getHeapStatistics().used_heap_size > collectedAtOnceBytesMax[isUrgent ? 'urgent' : 'usual']) {
-      beginShrinking();
-      return 'begun';
-    }
-    globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
-    return undefined;
-  },
-  collectLater: collectAfterRead,
-  trim: returnFreedMemory,
-};
 
 export interface MemorySettings {
   readonly memoryLimitBytes?: number;
@@ -184,20 +90,11 @@ export class MemoryAccount implements MemoryUse {
   readonly #clock: Clock;
   readonly #process: ProcessMemory;
   readonly #regrowth: YoungRegrowth;
-  /** The sizes when a query last asked for memory. `bufferBytes` includes freed buffers that were still resident. */
-  #last = { usedBytes: 0, bufferBytes: 0 };
+  readonly #collector: GarbageCollector;
   #reading: Reading = { usedBytes: 0, queryBytes: 0, regrowthBytes: 0, untilMs: Number.NEGATIVE_INFINITY };
   #reclaimAgainMs = Number.NEGATIVE_INFINITY;
-  /** `threadBytes` is the smallest size since the last forced collection. A background collection reaches it only later. */
-  #collected = { threadBytes: 0, againMs: Number.NEGATIVE_INFINITY };
-  /** What this thread's queries have taken since their garbage was last collected. */
-  #queryGarbageBytes = 0;
-  /** What `discard` has been told since the last such collection. */
-  #discardedBytes = 0;
   /** What `reserveInput` has added to the ledger. */
   #inputBytes = 0;
-  #discardTimer: Timer | undefined;
-  #trimTimer: Timer | undefined;
   #watchTimer: Timer | undefined;
   #watchUntilMs = Number.NEGATIVE_INFINITY;
 
@@ -217,10 +114,24 @@ export class MemoryAccount implements MemoryUse {
       garbageBytesMax: marginBytes(capBytes),
       onPeriod: (takenBytes) => {
         this.#hurryQueries();
-        this.#collectAfterQueries(takenBytes);
+        if (takenBytes > 0) this.discard(takenBytes);
       },
     });
     this.#regrowth = new YoungRegrowth(this.ledger, clock, () => memory.youngBytes?.() ?? 0);
+    this.#collector = new GarbageCollector({
+      clock,
+      process: memory,
+      use: () => ({ limitBytes: this.limitBytes, usedBytes: this.#recentReading().usedBytes }),
+      onNeeded: () => {
+        this.slack.dropCaches?.();
+        this.#regrowth.expect();
+      },
+      onCollected: () => {
+        this.#read();
+        // Queries are refused at 84%, so their garbage cannot be why the node is still over 88% full.
+        if (this.#room('growth') <= 0) this.ledger.forgetGarbage();
+      },
+    });
   }
 
   /** With `--memory.shared`, the limit is what the node uses plus what is free on the machine, if that is below the cap. */
@@ -275,7 +186,7 @@ export class MemoryAccount implements MemoryUse {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs < this.#reclaimAgainMs) return;
     this.#reclaimAgainMs = nowMs + reuseMs.used.min;
-    if (this.#free()) this.#read();
+    if (this.#collector.makeRoom()) this.#read();
   }
 
   /**
@@ -289,7 +200,7 @@ export class MemoryAccount implements MemoryUse {
     const work = user === 'rule' ? 'essential' : 'growth';
     const decide = () => (user === 'query' ? this.#refusalOfQuery() : this.#refusalOfRule(bytes, work));
     let refusal = decide();
-    if (refusal !== undefined && this.#free()) refusal = decide();
+    if (refusal !== undefined && this.#collector.makeRoom()) refusal = decide();
     if (refusal === 'queries') {
       this.ledger.blockQueries();
       this.#hurryQueries();
@@ -309,7 +220,7 @@ export class MemoryAccount implements MemoryUse {
     setPending(bytes);
     queueMicrotask(() => setPending(0));
     this.#read();
-    if (this.ledger.pendingBytes >= this.#room('spare') && this.#free()) this.#read();
+    if (this.ledger.pendingBytes >= this.#room('spare') && this.#collector.makeRoom()) this.#read();
     // Only this thread can collect what the input leaves, and another one may need that memory next.
     this.discard(bytes);
     return this.ledger.pendingBytes < this.#room('essential');
@@ -333,7 +244,8 @@ export class MemoryAccount implements MemoryUse {
   }
 
   #refusalOfQuery(): MemoryRefusal | undefined {
-    const fits = this.ledger.pendingBytes < this.#roomForQueries();
+    this.#read();
+    const fits = this.ledger.pendingBytes < this.#room('queries');
     return fits && this.#process.heapShare() <= heapShareMax.queries ? undefined : 'full';
   }
 
@@ -375,73 +287,8 @@ export class MemoryAccount implements MemoryUse {
     return this.#reading;
   }
 
-  /**
-   * The bytes that queries may still take. Freed buffers stay resident, and so look used. If a query needs their
-   * memory, it is returned to the system. Otherwise it is added to the result, because the query can reuse it.
-   */
-  #roomForQueries(): number {
-    const { usedBytes } = this.#read();
-    const bufferBytes = this.#process.bufferBytes();
-    const returnedBytes = Math.max(0, this.#last.usedBytes - usedBytes);
-    const reusableBytes = Math.max(0, this.#last.bufferBytes - bufferBytes - returnedBytes);
-    this.#last = { usedBytes, bufferBytes: bufferBytes + reusableBytes };
-    const isNeeded = this.ledger.pendingBytes >= this.#room('queries');
-    if (isNeeded && reusableBytes > trimmedShare * marginBytes(this.limitBytes) && this.#process.trim?.()) {
-      this.#last = { usedBytes: this.#read().usedBytes, bufferBytes };
-      return this.#room('queries');
-    }
-    // This is only an estimate, so it never takes queries past the point where new series are rationed.
-    return Math.min(this.#room('queries') + reusableBytes, this.#room('growth'));
-  }
-
-  /** Empties the caches and collects the garbage, unless that was done a moment ago. Returns whether memory is free now. */
-  #free(): boolean {
-    const startMs = this.#clock.monotonicMs();
-    const threadBytes = this.#process.threadBytes();
-    this.#collected.threadBytes = Math.min(this.#collected.threadBytes, threadBytes);
-    const grownBytes = threadBytes - this.#collected.threadBytes;
-    const use = { limitBytes: this.limitBytes, usedBytes: this.#reading.usedBytes };
-    const allowanceBytes = Math.max(garbageAllowanceBytes(use), this.#process.garbageBytesMin ?? 0);
-    if (startMs < this.#collected.againMs && grownBytes < allowanceBytes) return false;
-    this.slack.dropCaches?.();
-    this.#regrowth.expect();
-    const isBegun = this.#process.collect(this.#room('growth') <= 0) === 'begun';
-    if (isBegun) this.#trimLater();
-    else this.#trim();
-    const spacingMs = isBegun
-      ? backgroundSpacingMs
-      : (this.#clock.monotonicMs() - startMs) * collectionSpacing;
-    this.#collected = { threadBytes: this.#process.threadBytes(), againMs: startMs + spacingMs };
-    return !isBegun;
-  }
-
-  /** The garbage of queries is collected when they pause for a second. */
-  #collectAfterQueries(takenBytes: number): void {
-    this.#queryGarbageBytes += takenBytes;
-    if (takenBytes === 0) this.#queryGarbageBytes = this.#collectKnown(this.#queryGarbageBytes);
-  }
-
-  /** Collects after a delay, because a collection that is already running may not free what is discarded now. */
   discard(bytes: number): void {
-    this.#discardedBytes += bytes;
-    this.#discardTimer ??= this.#clock.after(backgroundCollectionMs, () => {
-      this.#discardTimer = undefined;
-      this.#discardedBytes = this.#collectKnown(this.#discardedBytes);
-    });
-  }
-
-  /**
-   * On a node that is over half full, collects garbage of at least half a margin. V8 could wait for minutes. Returns the
-   * bytes that count towards the next collection.
-   */
-  #collectKnown(garbageBytes: number): number {
-    const { limitBytes } = this;
-    if (garbageBytes < garbageShare.max * marginBytes(limitBytes)) return garbageBytes;
-    if (this.#read().usedBytes > limitBytes / 2) {
-      this.#process.collectLater?.();
-      this.#trimLater();
-    }
-    return 0;
+    this.#collector.discard(bytes);
   }
 
   /**
@@ -449,52 +296,6 @@ export class MemoryAccount implements MemoryUse {
    * long time, so the caches of targets and replicas that have moved away would stay resident.
    */
   tidy(): void {
-    if (this.#process.bufferBytes() < tidiedBytesMin) return;
-    this.#process.collectLater?.();
-    this.#trimLater();
+    if (this.#process.bufferBytes() >= tidiedBytesMin) this.#collector.collect('idle');
   }
-
-  /**
-   * Returns freed memory to the system after a collection. If the node is still over 88% full, the ledger stops
-   * counting garbage of queries: they are refused at 84%, so their garbage cannot be the cause.
-   */
-  #trim(): void {
-    if (this.#process.trim?.() !== true) return;
-    this.#read();
-    if (this.#room('growth') <= 0) this.ledger.forgetGarbage();
-  }
-
-  #trimLater(): void {
-    this.#trimTimer ??= this.#clock.after(backgroundCollectionMs, () => {
-      this.#trimTimer = undefined;
-      this.#trim();
-    });
-  }
-}
-
-/**
- * Shares of the memory limit. Bodies in flight always get 1/256, so that a full node still stores samples. They never get more
- * than 1/8, because further bodies would only wait for CPU time. A single body may take 1/4.
- */
-const bodyShare = { min: 1 / 256, max: 1 / 8, ofOne: 1 / 4 } as const;
-/** A body takes about three times its size while it is decompressed and decoded. */
-const bodyCopies = 3;
-
-/** The memory for request or scrape bodies in flight, in one of `threads`. A body above `bodyBytesMax` can never fit. */
-export function bodyMemory(
-  account: MemoryAccount | undefined,
-  threads = 1,
-): Capacity & { readonly bodyBytesMax: number } {
-  const { min, max, ofOne } = bodyShare;
-  if (account === undefined) return { bodyBytesMax: Infinity, size: Infinity };
-  return {
-    bodyBytesMax: Math.floor(account.capBytes * ofOne),
-    get size(): number {
-      const { limitBytes } = account;
-      const seriesRoomBytes = reclaimRoomFor('series', account);
-      // Where new series have little room left, bodies may take half of all free memory. Garbage needs the other half.
-      const roomBytes = Math.max(seriesRoomBytes, (limitBytes - account.usedBytes) / 2);
-      return Math.min(max * limitBytes, Math.max(min * limitBytes, roomBytes / bodyCopies) / threads);
-    },
-  };
 }

@@ -38,7 +38,6 @@ export {
   InputLimitError,
   inputBytesMax,
   limitInputs,
-  makeRoomForInput,
   tooLargeInput,
 } from './input/input_budget.ts';
 export { checkJson, parseJsonReply } from './input/json_input.ts';
@@ -54,7 +53,7 @@ export {
   sharedLogLevel,
   silentLogger,
 } from './log.ts';
-export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall, youngBytes } from './memory.ts';
+export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall, shrinkHeap, youngBytes } from './memory.ts';
 export {
   Counter,
   collectProcessMetrics,

@@ -18,7 +18,7 @@ export function forgetStart(clock: Clock): Timer {
 }
 
 /** Collects both generations at once, and returns the emptied pages to the system. */
-function shrinkHeap(): void {
+export function shrinkHeap(): void {
   // `gc` exists with Node's --expose-gc, which bin/torchring sets.
   globalThis.gc?.({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }

@@ -10,7 +10,8 @@ import {
   type WorkKind,
 } from '../../lib/base/index.ts';
 import { type RequestEntrances, requestCost } from '../../server/api/index.ts';
-import { bodyMemory, type MemoryAccount } from '../memory_account.ts';
+import { bodyMemory } from '../body_memory.ts';
+import type { MemoryAccount } from '../memory_account.ts';
 import type { WorkerSettings } from '../worker/start_worker.ts';
 
 export interface Entrances extends RequestEntrances {

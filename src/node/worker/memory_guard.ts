@@ -15,7 +15,8 @@ import { labelCache } from '../../lib/model/index.ts';
 import type { NodeMemory } from '../../lib/promql/index.ts';
 import type { ClusterView, HostedShards } from '../../storage/shards/index.ts';
 import { headSeriesBytes, SeriesQuotas, SeriesReserve } from '../../storage/tsdb/index.ts';
-import { bodyMemory, type MemoryAccount, type MemorySettings, memoryAccount } from '../memory_account.ts';
+import { bodyMemory } from '../body_memory.ts';
+import { type MemoryAccount, type MemorySettings, memoryAccount } from '../memory_account.ts';
 import { maintainLabelCache } from './label_cache_upkeep.ts';
 
 /** Each round costs a large worker a full garbage collection. */
