@@ -22,7 +22,7 @@ import { intervalMs } from './support/series.ts';
 type Outcome = Measurement & { readonly comparison: Awaited<ReturnType<Data['compare']>> };
 
 export default async function* monitoring(): AsyncGenerator<Figure> {
-  const measuredMs = Math.round(numberIn('MINUTES', 3, 0.5) * 2) * intervalMs;
+  const measuredMs = Math.round(numberIn('MINUTES', 5, 0.5) * 2) * intervalMs;
   const scenario: Scenario = {
     scale: numberIn('SCALE', 1, 0.01),
     churn: numberIn('CHURN', 0, 0),

@@ -14,7 +14,7 @@ export interface Measurement {
   readonly ruleRoundSeconds: number;
   readonly dashboardSeconds: readonly number[];
   readonly dashboardCpuSeconds: readonly number[];
-  /** Resident, over all processes. The peak includes the dashboards; the mean does not. */
+  /** Anonymous resident memory, over all processes. The peak includes the dashboards; the mean does not. */
   readonly peakMegabytes: number;
   readonly meanMegabytes: number;
   /** These show that the program did all of its work. */
@@ -67,7 +67,7 @@ export async function measure(
   await sleep(Math.min(warmUpMs, 1.5 * measuredMs));
   const megabytes: number[] = [];
   const sampler = setInterval(
-    () => megabytes.push(sum(processes.map((one) => one.usage().residentBytes)) / 1e6),
+    () => megabytes.push(sum(processes.map((one) => one.usage().anonymousBytes)) / 1e6),
     250,
   );
   try {

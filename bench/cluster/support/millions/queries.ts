@@ -16,11 +16,11 @@ export async function request(
   const signal = AbortSignal.timeout(deadlineMs);
   const response = await fetch(`${url}/api/v1/${route}?${new URLSearchParams(parameters)}`, { signal });
   const { data, error, warnings } = (await response.json()) as {
-    readonly data?: { readonly result?: Result[]; readonly seriesCountByMetricName?: Result[] };
+    readonly data?: Result[] | { readonly result?: Result[]; readonly seriesCountByMetricName?: Result[] };
     readonly error?: string;
     readonly warnings?: readonly string[];
   };
-  const result = data?.result ?? data?.seriesCountByMetricName ?? [];
+  const result = Array.isArray(data) ? data : (data?.result ?? data?.seriesCountByMetricName ?? []);
   if (warnings === undefined && result.length > 0) return result;
   throw new Error(
     `${parameters['query'] ?? route}: ${error ?? warnings?.join('; ') ?? 'the result is empty'}`,
@@ -54,7 +54,15 @@ const jobDashboard: Query = (url, { jobs }, endMs) => {
 };
 
 export const dashboardQueries: Readonly<Record<string, Query>> = {
+  "one job's quantile": (url, fleet, endMs) =>
+    instant(quantileOf(`{job="${fleet.jobs[1]?.workload.name}"}`, 'le'))(url, fleet, endMs),
   "one job's dashboard": jobDashboard,
+  'namespaces of one metric': (url, _, endMs) =>
+    request(url, 'label/namespace/values', {
+      'match[]': 'http_requests_total',
+      start: `${endMs / 1000 - 3600}`,
+      end: `${endMs / 1000}`,
+    }),
   'rate of a tenth of the series': requestRate,
   'quantile of three tenths': instant(quantileOf('', 'job, le')),
   'count of all series by name': instant('topk(10, count by (__name__) ({__name__=~".+"}))'),
