@@ -50,7 +50,7 @@ export class GarbageCollector {
     const allowanceBytes = Math.max(garbageAllowanceBytes(use), process.garbageBytesMin ?? 0);
     // Buffers that V8 has freed by itself stay resident until a trim.
     if (startMs < this.#collectAgainMs && threadBytes - this.#leastBytes < allowanceBytes)
-      return startMs >= this.#trimAgainMs && this.#trim();
+      return startMs >= this.#trimAgainMs && this.trim();
     onNeeded();
     // The thread keeps allocating during a collection in the background, so a node that rations series accepts a longer stop.
     const isDone = this.collect(roomFor('growth', use) > 0 ? 'needed' : 'urgent');
@@ -87,10 +87,11 @@ export class GarbageCollector {
   }
 
   #end(): void {
-    if (this.#trim()) this.#deps.onCollected();
+    if (this.trim()) this.#deps.onCollected();
   }
 
-  #trim(): boolean {
+  /** Returns false where memory cannot be given back to the system. */
+  trim(): boolean {
     const { clock, process } = this.#deps;
     const startMs = clock.monotonicMs();
     if (process.trim?.() !== true) return false;

@@ -106,7 +106,7 @@ test('what one worker has reserved is not free for another, and counts once when
   assert.equal(fits(b, 'query', 23), true);
 });
 
-test('only a worker with large buffers is tidied', () => {
+test('tidying returns freed memory, and collects only in a worker with large buffers', () => {
   const { a, clock, process } = workers();
   const tidy = (buffers: number): string[] => {
     process.buffers = buffers;
@@ -114,7 +114,7 @@ test('only a worker with large buffers is tidied', () => {
     clock.advance(2_000);
     return process.calls.splice(0);
   };
-  assert.deepEqual([tidy(100), tidy(300)], [[], ['collect', 'trim']]);
+  assert.deepEqual([tidy(100), tidy(300)], [['trim'], ['collect', 'trim']]);
 });
 
 test('responses that are still arriving stay reserved while their read grows', () => {

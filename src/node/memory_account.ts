@@ -33,7 +33,7 @@ const reuseMsOf = (roomBytes: number, { min, max }: { min: number; max: number }
 const keptForOthersBytesMax = 256 * 2 ** 20;
 /** Work that never asks for memory makes garbage too. So for a second after a thread has seen the node nearly full, it checks every 50 ms. */
 const watch = { intervalMs: 50, lengthMs: 1_000 } as const;
-/** `tidy` skips a thread with less off-heap memory than this, which is what about 600,000 series take. */
+/** `tidy` does not collect in a thread with less off-heap memory than this, which is what about 600,000 series take. */
 const tidiedBytesMin = 256 * 2 ** 20;
 
 /**
@@ -292,10 +292,11 @@ export class MemoryAccount implements MemoryUse {
   }
 
   /**
-   * Frees the garbage of a thread that holds many series. A steady worker allocates so little that V8 may not collect for a
-   * long time, so the caches of targets and replicas that have moved away would stay resident.
+   * Returns freed memory to the system. A thread with many series first collects its garbage: it allocates so little that V8 may
+   * not do so for a long time, and the caches of targets and replicas that have moved away would stay resident.
    */
   tidy(): void {
     if (this.#process.bufferBytes() >= tidiedBytesMin) this.#collector.collect('idle');
+    else this.#collector.trim();
   }
 }

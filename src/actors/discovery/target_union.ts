@@ -1,5 +1,5 @@
 /** Compares and joins the lists of targets that nodes have read from files. Neither the order nor the files' paths matter. */
-import type { TargetGroup } from '../../collect/discovery/index.ts';
+import { filePathLabel, type TargetGroup } from '../../collect/discovery/index.ts';
 import { endsStep, type Steps } from '../../lib/base/index.ts';
 import { xxHash64 } from '../../lib/model/index.ts';
 
@@ -9,7 +9,7 @@ const ofLists = new WeakMap<Groups, string>();
 const ofGroups = new WeakMap<TargetGroup, bigint>();
 
 const labelsOf = ({ labels }: TargetGroup): string =>
-  JSON.stringify(labels.flat.filter((_, at, all) => all[at - (at % 2)] !== '__meta_filepath'));
+  JSON.stringify(labels.flat.filter((_, at, all) => all[at - (at % 2)] !== filePathLabel));
 
 /** Undefined until `digestSteps` has run for the list. */
 export const knownDigest = (groups: Groups): string | undefined => ofLists.get(groups);

@@ -42,6 +42,7 @@ import { QueryAccounting, type Turn } from '../query/query_accounting.ts';
 import type { QueryActivity } from '../query/query_activity.ts';
 import { QueryEntrance } from '../query/query_entrance.ts';
 import { FullDisks } from './full_disks.ts';
+import { LimitWait } from './limit_wait.ts';
 import { missingSamplesCall, type RuleOptions, type RuleSupportMessage } from './messages.ts';
 import { PresentSamples } from './present_samples.ts';
 import type { TableCheck } from './table_check.ts';
@@ -142,6 +143,7 @@ export class RuleSources {
     const { reads, writes } = confinement ?? {};
     // Raw reads cover the group's inputs and its own results.
     const rawScope = reads && writes && (isSubscope(writes, reads) ? reads : [...reads, ...writes]);
+    const wait = new LimitWait(this.#deps.clock);
     return {
       query: (expr, timeMs, signal, group, round) =>
         this.#query({ ...this.#specAt(timeMs), expr, round }, confinement, group, signal),
@@ -163,7 +165,7 @@ export class RuleSources {
       alertMemory: this.#alertMemory,
       beginCharge: () => this.#deps.engine.memoryFor({ ...this.#deps.limits, isEssential: true }),
       // The results of a tenant or a restricted editor count against series limits, like their other writes.
-      append: (batch) => this.#append(batch, writes === undefined ? 'rule' : 'generated'),
+      append: (batch) => this.#append(batch, writes === undefined ? 'rule' : 'generated', wait),
       readSeries: async (matchers, fromMs, toMs, signal, memoryMax = 0, isLastEnough = false) => {
         const { series, isIncomplete, isUnsettled } = await this.#deps.queries.select(
           {
@@ -295,12 +297,12 @@ export class RuleSources {
   }
 
   /** Rejects if samples could not be stored or hit a limit. Other rejections are the rule's fault, and only logged. */
-  async #append(batch: WriteBatch, kind: 'rule' | 'generated'): Promise<void> {
+  async #append(batch: WriteBatch, kind: 'rule' | 'generated', wait: LimitWait): Promise<void> {
     const { router, view, clock } = this.#deps;
     const lastDeletion = view.deletions.last;
     // Groups that started together end their queries in separate turns, each of which would send its own packets.
     if (view.hasOthers) await sharedTurn(clock);
-    const outcome = await router.ingest(batch, { kind, lastDeletion });
+    const outcome = await wait.write(() => router.ingest(batch, { kind, lastDeletion }));
     const { unavailable, limited, firstError } = outcome;
     if (firstError !== undefined && (limited === 0 || unavailable > 0))
       this.#deps.log.warn({ reason: firstError }, 'Some rule results were rejected by storage');

@@ -15,7 +15,7 @@ import { type GroupList, readGroupList } from './group_list.ts';
 import { type DiscoveryDeps, runRefreshLoop } from './refresh.ts';
 import { type Discovery, type Publish, type TargetGroup, unreadGroup } from './target_group.ts';
 
-const filePathLabel = '__meta_filepath';
+export const filePathLabel = '__meta_filepath';
 const fileBytesMax = 64 * 1024 * 1024;
 
 export function createFileDiscovery(config: FileSdConfig, deps: DiscoveryDeps): Discovery {

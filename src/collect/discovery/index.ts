@@ -1,5 +1,6 @@
 export * from './config/exports.ts';
 export { ApiError, BadTargetsError } from './errors.ts';
+export { filePathLabel } from './file.ts';
 export { expandGlob } from './glob.ts';
 export { parseGroupList } from './group_list.ts';
 export {

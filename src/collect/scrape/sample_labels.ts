@@ -5,10 +5,10 @@
 
 import type { Relabeler } from '../../lib/config/index.ts';
 import {
+  compareBytes,
   isValidLabelName,
   isValidMetricName,
-  type Labels,
-  LabelsBuilder,
+  Labels,
   quoteGo,
   seriesSizeFault,
 } from '../../lib/model/index.ts';
@@ -35,47 +35,37 @@ export class SampleLabeler {
    * result is no valid series or beyond a label limit.
    */
   resolve(pairs: readonly string[]): Labels | undefined {
-    const builder = this.#config.honorLabels ? this.#honored(pairs) : this.#renamed(pairs);
-    if (!this.#relabeler.apply(builder)) return undefined;
-    const labels = builder.labels();
-    if (labels.size === 0) return undefined;
+    const labels = this.#relabeler.relabel(this.#withTargetLabels(sortedScraped(pairs)));
+    if (labels === undefined || labels.size === 0) return undefined;
     this.#validate(labels);
     this.#checkLimits(labels);
     return labels;
   }
 
-  /** The scraped label wins; an empty scraped value removes the target's label. */
-  #honored(pairs: readonly string[]): LabelsBuilder {
-    const builder = scrapedBuilder(pairs);
-    const exposed = new Set<string>();
-    for (let i = 0; i < pairs.length; i += 2) exposed.add(pairs[i] as string);
-    const { flat } = this.#targetLabels;
-    for (let i = 0; i < flat.length; i += 2) {
-      const name = flat[i] as string;
-      if (!exposed.has(name)) builder.set(name, flat[i + 1] as string);
+  /**
+   * Merges two sorted lists. With honor_labels a scraped label wins, and an empty one removes the target's. Otherwise the target's label
+   * wins, and the scraped one is kept as `exported_<name>`.
+   */
+  #withTargetLabels(scraped: readonly string[]): Labels {
+    const target = this.#targetLabels.flat;
+    const flat: string[] = [];
+    let conflicts: [string, string][] | undefined;
+    for (let i = 0, k = 0; i < scraped.length || k < target.length;) {
+      const [name, value] = [scraped[i] ?? '', scraped[i + 1] ?? ''];
+      let order = i === scraped.length ? 1 : -1;
+      if (order < 0 && k < target.length) order = compareBytes(name, target[k] as string);
+      if (order > 0 || (order === 0 && !this.#config.honorLabels)) {
+        flat.push(target[k] as string, target[k + 1] as string);
+        if (order === 0 && value !== '') {
+          conflicts ??= [];
+          conflicts.push([name, value]);
+        }
+      } else if (value !== '') flat.push(name, value);
+      if (order <= 0) i += 2;
+      if (order >= 0) k += 2;
     }
-    return builder;
-  }
-
-  /** The target's label wins; a scraped one of that name is kept as `exported_<name>`. */
-  #renamed(pairs: readonly string[]): LabelsBuilder {
-    const builder = scrapedBuilder(pairs);
-    const conflicts: [string, string][] = [];
-    const { flat } = this.#targetLabels;
-    for (let i = 0; i < flat.length; i += 2) {
-      const name = flat[i] as string;
-      const scraped = builder.get(name);
-      if (scraped !== '') conflicts.push([name, scraped]);
-      builder.set(name, flat[i + 1] as string);
-    }
-    // Shorter names first, so that `instance` takes exported_instance before a scraped exported_instance moves on.
-    conflicts.sort((a, b) => a[0].length - b[0].length);
-    for (const [name, value] of conflicts) {
-      let renamed = exportedLabelPrefix + name;
-      while (builder.get(renamed) !== '') renamed = exportedLabelPrefix + renamed;
-      builder.set(renamed, value);
-    }
-    return builder;
+    const labels = Labels.fromSortedFlat(flat);
+    return conflicts === undefined ? labels : withExported(labels, conflicts);
   }
 
   #validate(labels: Labels): void {
@@ -130,20 +120,36 @@ function shown(labels: Labels): string {
   return `{${[...labels].map(([name, value]) => `${quoted(name)}=${quoteGo(value)}`).join(', ')}}`;
 }
 
-/** Throws when a name occurs twice with a value: no series can have both. An empty value wins over any other. */
-function scrapedBuilder(pairs: readonly string[]): LabelsBuilder {
-  const builder = new LabelsBuilder();
-  let hasEmpty = false;
-  for (let i = 0; i < pairs.length; i += 2) {
-    const name = pairs[i] as string;
-    const value = pairs[i + 1] as string;
-    if (value === '') hasEmpty = true;
-    else if (builder.get(name) !== '') {
+function withExported(labels: Labels, conflicts: [string, string][]): Labels {
+  let result = labels;
+  // Shorter names go first, so that `instance` takes exported_instance before a scraped exported_instance moves on.
+  for (const [name, value] of conflicts.sort((a, b) => a[0].length - b[0].length)) {
+    let renamed = exportedLabelPrefix + name;
+    while (result.has(renamed)) renamed = exportedLabelPrefix + renamed;
+    result = result.with(renamed, value);
+  }
+  return result;
+}
+
+/** Sorts the labels, and keeps each name once. An empty value wins over any other. Throws when a name occurs twice with a value. */
+function sortedScraped(pairs: readonly string[]): readonly string[] {
+  let end = 2;
+  while (end < pairs.length && compareBytes(pairs[end - 2] as string, pairs[end] as string) < 0) end += 2;
+  if (end >= pairs.length) return pairs;
+  const places: number[] = [];
+  for (let at = 0; at < pairs.length; at += 2) places.push(at);
+  places.sort((a, b) => compareBytes(pairs[a] as string, pairs[b] as string));
+  const flat: string[] = [];
+  let hasValue = false;
+  for (const at of places) {
+    const [name, value] = [pairs[at] as string, pairs[at + 1] as string];
+    if (name !== flat.at(-2)) {
+      flat.push(name, value);
+      hasValue = false;
+    } else if (hasValue && value !== '')
       throw new ScrapeError('series_name', `label name "${name}" is not unique: invalid sample`);
-    } else builder.set(name, value);
+    else flat[flat.length - 1] = '';
+    hasValue ||= value !== '';
   }
-  if (hasEmpty) {
-    for (let i = 0; i < pairs.length; i += 2) if (pairs[i + 1] === '') builder.delete(pairs[i] as string);
-  }
-  return builder;
+  return flat;
 }

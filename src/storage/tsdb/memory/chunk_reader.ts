@@ -8,7 +8,6 @@ import { ColumnArena } from '../block/read/column_arena.ts';
 import { decodeTimestamps } from '../codec/timestamps.ts';
 import { decodeValues } from '../codec/values.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';
-import { SampleColumn } from './sample_column.ts';
 import type { SeriesPage } from './series_page.ts';
 import type { Tails } from './tails.ts';
 import { blockHeaderBytes } from './time_columns.ts';
@@ -71,7 +70,7 @@ export class ChunkReader {
   /** The address and number of the previous series' times in its tail, or zeros if none of them is wanted. */
   #tailTimes = 0;
   #tailCount = 0;
-  readonly #tail = new SampleColumn();
+  readonly #instant = { times: new Float64Array(1), words: new Uint32Array(2) };
   /** All times of the chain and the tail. */
   #allTimes = new Float64Array(512);
   #values = new Float64Array(512);
@@ -138,12 +137,9 @@ export class ChunkReader {
   }
 
   #readInstant(page: SeriesPage, i: number): boolean {
-    const tail = this.#tail;
-    tail.clear();
-    this.#tails.read(page, i, tail);
-    let at = tail.count - 1;
-    while ((tail.times[at] as number) > this.#instantMs) at--;
-    return this.#takeInstant(tail.times, tail.words, at);
+    const { times, words } = this.#instant;
+    this.#tails.readNewestAt(page, i, this.#instantMs, times, words);
+    return this.#takeInstant(times, words, 0);
   }
 
   #takeInstant(times: Float64Array, words: Uint32Array, at: number): boolean {

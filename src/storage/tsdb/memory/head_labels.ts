@@ -88,17 +88,22 @@ function fromSeries(
   if (name !== undefined && wantedSymbol === undefined) return;
   /** The symbols of names, or the pairs of values. */
   const seen = new Set<number>();
+  // Neighbours mostly come from one target, and have the same value at the same place.
+  let [lastPair, lastPlace] = [-1, 0];
   for (const slot of slots) {
     const { run, at, count } = index.labelRun(slot);
+    if (lastPlace < count && run[at + lastPlace] === lastPair) continue;
     for (let k = at; k < at + count; k++) {
       const pair = run[k] as number;
       const symbol = pairs.nameSymbol(pair);
       if (name !== undefined && symbol !== wantedSymbol) continue;
       const id = name === undefined ? symbol : pair;
-      if (seen.has(id)) continue;
-      if (!samples.hasSampleIn(slot, fromMs, toMs)) break;
-      seen.add(id);
-      found.add(name === undefined ? pairs.name(pair) : pairs.value(pair));
+      if (!seen.has(id)) {
+        if (!samples.hasSampleIn(slot, fromMs, toMs)) break;
+        seen.add(id);
+        found.add(name === undefined ? pairs.name(pair) : pairs.value(pair));
+      }
+      if (name !== undefined) [lastPair, lastPlace] = [pair, k - at];
     }
   }
 }

@@ -137,9 +137,14 @@ export class HeadStore {
    * has lost its last sample; from then on it is answered with `Verdict.unknown`.
    */
   ref(shard: number, labels: Labels): number {
-    const slot = this.#index.find(shard, labels);
-    const known = slot >= 0 ? slot : this.#index.create(shard, labels);
-    return known < 0 ? -1 : this.#index.series.refOf(known);
+    const known = this.find(shard, labels);
+    return known >= 0 ? known : this.create(shard, labels);
+  }
+
+  /** As `ref`, for a series that `find` has just not found. */
+  create(shard: number, labels: Labels): number {
+    const slot = this.#index.create(shard, labels);
+    return slot < 0 ? -1 : this.#index.series.refOf(slot);
   }
 
   /** The reference of a series that is there, or -1. */

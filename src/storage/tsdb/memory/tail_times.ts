@@ -83,6 +83,17 @@ export class TailTimes {
     for (let k = 0; k < count; k++) into[at + k] = firstMs + (words[start + k] as number);
   }
 
+  /** Writes the last of the row's first `count` times that is not after `timeMs` to `into[0]`, and returns its place. */
+  readNewestAt(row: number, count: number, timeMs: number, into: Float64Array): number {
+    const { words, doubles } = this.#slab.slabOf(row);
+    const firstMs = doubles[unitOf(row) + 1] as number;
+    const start = unitOf(row) * 2 + headerWords;
+    let place = count - 1;
+    while (firstMs + (words[start + place] as number) > timeMs) place--;
+    into[0] = firstMs + (words[start + place] as number);
+    return place;
+  }
+
   #fork(row: number, count: number, times: Float64Array, at: number): number {
     this.read(row, count, this.#forked, 0);
     this.#forked[count] = times[at] as number;

@@ -104,6 +104,21 @@ export class Tails {
     into.count += count;
   }
 
+  /** Writes the newest sample up to `timeMs` to the start of `times` and `words`. The tail must have one. */
+  readNewestAt(page: SeriesPage, i: number, timeMs: number, times: Float64Array, words: Uint32Array): void {
+    const place = this.#times.readNewestAt(
+      page.tailTimes[i] as number,
+      page.tailCount[i] as number,
+      timeMs,
+      times,
+    );
+    const buffer = page.tailBuffer[i] as number;
+    const from = buffer === 0 ? page.newestWords : this.#slab.slabOf(buffer).words;
+    const at = (buffer === 0 ? i : unitOf(buffer) + place) * 2;
+    words[0] = from[at] as number;
+    words[1] = from[at + 1] as number;
+  }
+
   /** Writes the times of a tail that is not empty to `into`, from `at` on. */
   readTimes(page: SeriesPage, i: number, into: Float64Array, at: number): void {
     this.#times.read(page.tailTimes[i] as number, page.tailCount[i] as number, into, at);

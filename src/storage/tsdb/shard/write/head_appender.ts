@@ -112,6 +112,9 @@ export class HeadAppender {
   #takenMetadata: BatchMetadata[] = [];
   #count = 0;
   #newestMs = Number.NEGATIVE_INFINITY;
+  /** The series that was looked up last. A new one needs its labels again for the WAL, and a batch decodes them at each access. */
+  #lastRef = -1;
+  #lastLabels: Labels | undefined;
   /** The batch at hand. */
   #batchWords = new Uint32Array(0);
 
@@ -220,6 +223,7 @@ export class HeadAppender {
   #beginBatch({ values }: WriteBatch): void {
     this.#refusal = undefined;
     this.#overLimit = undefined;
+    this.#lastRef = -1;
     this.#picks = [];
     this.#batchWords = new Uint32Array(values.buffer as ArrayBuffer, values.byteOffset, values.length * 2);
   }
@@ -381,11 +385,13 @@ export class HeadAppender {
     let ref = refs[series] as number;
     if (ref >= 0 && this.#head.isOf(ref, shard)) return SampleVerdict.ok;
     const labels = batch.series.at(series) as Labels;
-    ref = rules.checksNewSeries ? this.#head.find(shard, labels) : -1;
+    ref = this.#head.find(shard, labels);
     const verdict =
       ref < 0 && rules.checksNewSeries ? this.#admitNewSeries(labels, batch, i, rules) : SampleVerdict.ok;
-    if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.ref(shard, labels);
+    if (ref < 0 && verdict === SampleVerdict.ok) ref = this.#head.create(shard, labels);
     refs[series] = ref;
+    this.#lastRef = ref;
+    this.#lastLabels = labels;
     return ref < 0 && verdict === SampleVerdict.ok ? SampleVerdict.limited : verdict;
   }
 
@@ -469,7 +475,8 @@ export class HeadAppender {
     if (known !== 0) return known;
     const id = place.nextId();
     this.#head.setId(ref, id);
-    this.#newSeries.push({ id, labels: batch.series.at(series) as Labels });
+    const labels = ref === this.#lastRef ? this.#lastLabels : batch.series.at(series);
+    this.#newSeries.push({ id, labels: labels as Labels });
     return id;
   }
 
