@@ -53,7 +53,14 @@ export {
   sharedLogLevel,
   silentLogger,
 } from './log.ts';
-export { beginShrinking, collectAfterRead, forgetStart, keepHeapSmall, shrinkHeap, youngBytes } from './memory.ts';
+export {
+  beginShrinking,
+  collectAfterRead,
+  forgetStart,
+  keepHeapSmall,
+  shrinkHeap,
+  youngBytes,
+} from './memory.ts';
 export {
   Counter,
   collectProcessMetrics,

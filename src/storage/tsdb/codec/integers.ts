@@ -118,12 +118,13 @@ function shortOrder(integers: Float64Array, count: number, slope: number): numbe
     const rest0 = integer - slope * i;
     const rest1 = integer - before;
     const rest2 = rest1 - step;
-    min0 = Math.min(min0, rest0);
-    max0 = Math.max(max0, rest0);
-    min1 = Math.min(min1, rest1);
-    max1 = Math.max(max1, rest1);
-    min2 = Math.min(min2, rest2);
-    max2 = Math.max(max2, rest2);
+    // Math.min and Math.max cost several times as much, because they handle NaN and -0.
+    if (rest0 < min0) min0 = rest0;
+    if (rest0 > max0) max0 = rest0;
+    if (rest1 < min1) min1 = rest1;
+    if (rest1 > max1) max1 = rest1;
+    if (rest2 < min2) min2 = rest2;
+    if (rest2 > max2) max2 = rest2;
     before = integer;
     step = rest1;
   }
@@ -283,8 +284,8 @@ export function encodeIntegers(integers: Float64Array, plan: Plan, out: ByteWrit
 const steps = new Int32Array(32);
 
 /**
- * Appends `values[from, to)` in order 1 without a plan: the head compresses tens of these for each
- * histogram series. Writes nothing and returns false unless they are few, are integers of 31 bits and never fall.
+ * Appends `values[from, to)` in order 1 without a plan, which takes a third of the time: the head compresses
+ * such a column for every 16 samples of a series. Writes nothing and returns false unless they are few, are integers of 31 bits and never fall.
  */
 export function encodeShortCounter(values: Float64Array, from: number, to: number, out: ByteWriter): boolean {
   const count = to - from - 1;

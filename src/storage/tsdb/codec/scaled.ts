@@ -5,7 +5,7 @@
  * other NaN, infinities, -0) are kept aside as they are.
  */
 import { ByteFormatError, type ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
-import { decodeIntegers, encodeIntegers, integerMax, planIntegers } from './integers.ts';
+import { decodeIntegers, encodeIntegers, encodeShortCounter, integerMax, planIntegers } from './integers.ts';
 import { Scratch } from './scratch.ts';
 
 /** 10^k is exact up to 22; below 2^49 more than 15 digits mean little. */
@@ -165,6 +165,12 @@ export function encodeScaled(
     out.raw(bytes.subarray(i * 8, i * 8 + 8));
     next = i + 1;
   }
+}
+
+/** Appends `values[0, count)` without a plan. Returns false, and leaves bytes behind, unless they suit `encodeShortCounter`. */
+export function encodeScaledCounter(values: Float64Array, count: number, out: ByteWriter): boolean {
+  out.u8(0);
+  return encodeShortCounter(values, 0, count, out);
 }
 
 /** Reads `count` values, at least one, into `out`. */

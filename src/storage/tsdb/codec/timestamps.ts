@@ -3,11 +3,13 @@
  * as they are where they are no integers. docs/formats/page.md draws both.
  */
 import { ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
-import { decodeIntegers, encodeIntegers, integerMax, planIntegers } from './integers.ts';
+import { decodeIntegers, encodeIntegers, encodeShortCounter, integerMax, planIntegers } from './integers.ts';
 import { decodeRaw, encodeRaw } from './raw_column.ts';
 
 const kindRaw = 0;
 const kindIntegers = 1;
+
+const reused = new ByteReader(new Uint8Array(0));
 
 /** Appends `times[from, to)` (integers, ms, ascending) to `out`. The number of elements is not written. */
 export function encodeTimestamps(times: Float64Array, from: number, to: number, out: ByteWriter): void {
@@ -21,8 +23,17 @@ export function encodeTimestamps(times: Float64Array, from: number, to: number, 
     return;
   }
   out.u8(kindIntegers);
-  const column = times.subarray(from, to);
+  const column = from === 0 ? times : times.subarray(from, to);
   encodeIntegers(column, planIntegers(column, to - from), out);
+}
+
+/** As `encodeTimestamps` of the first `count`, for the head, whose times count from 0. A few are written without a plan. */
+export function encodeRelativeTimes(times: Float64Array, count: number, out: ByteWriter): void {
+  const start = out.length;
+  out.u8(kindIntegers);
+  if (encodeShortCounter(times, 0, count, out)) return;
+  out.truncate(start);
+  encodeTimestamps(times, 0, count, out);
 }
 
 /**
@@ -37,8 +48,7 @@ export function decodeTimestamps(
   outAt: number,
 ): number {
   if (count === 0) return at;
-  const cursor = new ByteReader(bytes);
-  cursor.seek(at);
+  const cursor = reused.moveTo(bytes, at);
   const kind = cursor.u8();
   if (kind === kindIntegers) decodeIntegers(cursor, count, out, outAt);
   else if (kind === kindRaw) decodeRaw(cursor, count, out, outAt);

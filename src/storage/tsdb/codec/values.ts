@@ -4,7 +4,7 @@
  */
 import { assert, ByteFormatError, ByteReader, type ByteWriter } from '../../../lib/base/index.ts';
 import { decodeDictionary, encodeDictionary, planDictionary } from './dictionary.ts';
-import { decodeScaled, encodeScaled, planScaled, type ScaledPlan } from './scaled.ts';
+import { decodeScaled, encodeScaled, encodeScaledCounter, planScaled, type ScaledPlan } from './scaled.ts';
 import { decodeXor, encodeXor, planXor, xorBytes } from './xor.ts';
 
 const kindConstant = 0;
@@ -22,14 +22,24 @@ export function encodeValues(values: Float64Array, from: number, to: number, out
   encodeForm(values, from, to, wordsOf(values, from, count), out);
 }
 
-/** As `encodeValues` of the first `count` values, for callers that keep their words, low first, beside them. */
+/**
+ * As `encodeValues` of the first `count` values, for the head, which keeps their words, low first, beside them. It encodes
+ * its short columns again later, so a few values of a counter are written without a search for the smallest form.
+ */
 export function encodeValueWords(
   values: Float64Array,
   words: Uint32Array,
   count: number,
   out: ByteWriter,
 ): void {
-  if (count > 0) encodeForm(values, 0, count, words, out);
+  if (count === 0) return;
+  const start = out.length;
+  if ((values[0] as number) < (values[count - 1] as number)) {
+    out.u8(kindScaled);
+    if (encodeScaledCounter(values, count, out)) return;
+    out.truncate(start);
+  }
+  encodeForm(values, 0, count, words, out);
 }
 
 /** `words` are those from the value at `from` on. */

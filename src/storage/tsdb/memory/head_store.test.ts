@@ -220,11 +220,11 @@ test("a target's series share their times, and its constants need no buffer, als
       fill();
       scrape();
     }
-    assert.equal(head.memory().tails, 100 * 128 + 80 * (1 + outage));
+    assert.equal(head.memory().tails, 100 * 120 + 72 * (1 + outage));
     if (outage === 0) assert.ok(head.memory().chunksLive < 900 * 48 + 100 * 300);
     for (const i of refs.keys()) setStaleNaN(values, i);
     scrape();
-    assert.ok(head.memory().tails <= 100 * 128 + 2 * 80);
+    assert.ok(head.memory().tails <= 100 * 120 + 2 * 72);
   }
 });
 

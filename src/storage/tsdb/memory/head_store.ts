@@ -213,10 +213,16 @@ export class HeadStore {
     const { chunks } = this.#samples;
     const count = seriesOf.length;
     let at = from;
+    let slot = -1;
+    let page: SeriesPage | undefined;
     for (; at < count && times[at] === timeMs; at++) {
-      const slot = series.slotOf(refs[seriesOf[at] as number] as number);
-      if (slot < 0) break;
-      const page = series.page(slot);
+      const ref = refs[seriesOf[at] as number] as number;
+      // Series that come together were created together, so the next slot is tried first. A free slot has no ID.
+      if ((++slot & pageMask) === 0 || page?.ref[slot & pageMask] !== ref) {
+        slot = series.slotOf(ref);
+        if (slot < 0) break;
+        page = series.page(slot);
+      }
       const i = slot & pageMask;
       const id = page.id[i] as number;
       const isPlain =

@@ -57,22 +57,9 @@ export class SampleChunks {
     words: Uint32Array,
     at: number,
   ): void {
-    if (isTailFull(page, i) || !this.#tails.follow(page, i, times, timeAt, words, at))
-      this.#pushAny(page, i, times, timeAt, words, at);
-  }
-
-  #pushAny(
-    page: SeriesPage,
-    i: number,
-    times: Float64Array,
-    timeAt: number,
-    words: Uint32Array,
-    at: number,
-  ): void {
     const isClosed = isTailFull(page, i) || (page.tailBuffer[i] === 0 && isBesideMarker(page, i, words, at));
-    if (!isClosed && this.#tails.add(page, i, times, timeAt, words, at)) return;
-    this.flush(page, i);
-    this.#tails.add(page, i, times, timeAt, words, at);
+    if (isClosed) this.flush(page, i);
+    while (!this.#tails.add(page, i, times, timeAt, words, at)) this.flush(page, i);
   }
 
   /**
@@ -110,6 +97,21 @@ export class SampleChunks {
    * of the short chunks before, too.
    */
   #store(page: SeriesPage, i: number, tails: number, more?: SampleView, from = 0, to = 0): void {
+    const isConstant = this.#tails.isConstant(page, i);
+    this.#addChunk(page, i, tails, isConstant, more, from, to);
+    // The tail's row of times is freed last, so that the next tail gets it again and neighbours stay close in memory.
+    this.#tails.clear(page, i, !isConstant);
+  }
+
+  #addChunk(
+    page: SeriesPage,
+    i: number,
+    tails: number,
+    isConstant: boolean,
+    more: SampleView | undefined,
+    from: number,
+    to: number,
+  ): void {
     const work = this.#work;
     const joins = tails === 0;
     const lastFull = page.lastFullChunk[i] as number;
@@ -118,8 +120,6 @@ export class SampleChunks {
     work.clear();
     for (let chunk = firstShort; chunk !== 0; chunk = this.#next(chunk)) this.#decode(chunk, work);
     this.#tails.read(page, i, work);
-    const isConstant = this.#tails.isConstant(page, i);
-    this.#tails.clear(page, i, !isConstant);
     if (more !== undefined) work.append(more, from, to);
     else if (isConstant && !joins && this.#extendConstant(page, i, work)) return;
     const added = this.#encode(work);
@@ -327,8 +327,8 @@ export class SampleChunks {
 
 function isTailFull(page: SeriesPage, i: number): boolean {
   const count = page.tailCount[i] as number;
-  const firstTailSamples = tailSamples - ((page.shard[i] as number) & (tailSamples - 1));
-  return count === tailSamples || (count === firstTailSamples && page.lastChunk[i] === 0);
+  if (page.lastChunk[i] !== 0) return count === tailSamples;
+  return count === tailSamples || count === tailSamples - ((page.shard[i] as number) & (tailSamples - 1));
 }
 
 /** How many tails the series' next full chunk has before the last one. */

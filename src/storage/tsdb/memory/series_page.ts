@@ -23,7 +23,7 @@ export const SeriesExtra = {
 export class SeriesPage {
   /** The address of the tail's times. */
   readonly tailTimes: Uint32Array = new Uint32Array(pageSeries);
-  /** The address of the tail's values, or 0 if all of them equal the newest. */
+  /** The address of the tail's values before the newest, or 0 if all of them equal it. */
   readonly tailBuffer: Uint32Array = new Uint32Array(pageSeries);
   readonly newestTimes: Float64Array = new Float64Array(pageSeries);
   readonly newestValues: Float64Array = new Float64Array(pageSeries);

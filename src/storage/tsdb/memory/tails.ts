@@ -1,6 +1,6 @@
 /**
  * The newest samples of each series, which are not compressed yet. Their times are shared (tail_times.ts). The newest value is in
- * the series' page, and only a series whose values differ has a buffer for all of them.
+ * the series' page, and only a series whose values differ has a buffer for the earlier ones.
  *
  * A new series has that buffer until its first tail has turned out to be constant. Otherwise a burst of series could fill
  * a node with its first scrape, and take it past its memory limit with the second.
@@ -10,13 +10,13 @@ import type { SampleColumn, SampleView } from './sample_column.ts';
 import { type SeriesPage, tailSamples } from './series_page.ts';
 import { rowBytes, TailTimes } from './tail_times.ts';
 
-export const bufferBytes: number = 8 * tailSamples;
+export const bufferBytes: number = 8 * (tailSamples - 1);
 
 export class Tails {
   readonly #slab: ChunkSlab;
   readonly #times: TailTimes;
   #buffers = 0;
-  /** The last sample of `add`: its row of times, its place in that row, and its time. The place is -1 if no sample can follow it. */
+  /** The last sample that was added: its row of times, its place in that row, and its time. The place is -1 if no sample can follow it. */
   #lastRow = 0;
   #lastPlace = -1;
   readonly #lastTime = new Float64Array(1);
@@ -31,30 +31,6 @@ export class Tails {
     return this.#buffers * bufferBytes + this.#times.rows * rowBytes;
   }
 
-  /**
-   * Adds a sample to a tail that is not full, if its time continues the tail as the last sample's did, and its value needs no
-   * new buffer. That holds for nearly all samples of a scrape.
-   */
-  follow(
-    page: SeriesPage,
-    i: number,
-    times: Float64Array,
-    timeAt: number,
-    words: Uint32Array,
-    at: number,
-  ): boolean {
-    const count = page.tailCount[i] as number;
-    const timeMs = times[timeAt] as number;
-    if (page.tailTimes[i] !== this.#lastRow || count !== this.#lastPlace || timeMs !== this.#lastTime[0])
-      return false;
-    const buffer = page.tailBuffer[i] as number;
-    if (buffer !== 0) this.#setValue(page, i, buffer, words, at);
-    else if (!page.isNewestValue(i, words, at)) return false;
-    page.newestTimes[i] = timeMs;
-    page.tailCount[i] = count + 1;
-    return true;
-  }
-
   /** Adds a sample to a tail that is not full. Returns false, and changes nothing, if the tail would span too long. */
   add(
     page: SeriesPage,
@@ -65,17 +41,21 @@ export class Tails {
     at: number,
   ): boolean {
     const count = page.tailCount[i] as number;
-    const row =
-      count === 0
-        ? this.#times.intern(times, timeAt, 1)
-        : this.#times.extend(page.tailTimes[i] as number, count, times, timeAt);
-    if (row === 0) return false;
-    page.tailTimes[i] = row;
-    page.newestTimes[i] = times[timeAt] as number;
-    this.#lastRow = row;
-    this.#lastPlace = count === 0 ? -1 : count;
-    this.#lastTime[0] = times[timeAt] as number;
-    this.#addValue(page, i, words, at);
+    const timeMs = times[timeAt] as number;
+    // Nearly all samples of a scrape continue their row as the one before did.
+    if (page.tailTimes[i] !== this.#lastRow || count !== this.#lastPlace || timeMs !== this.#lastTime[0]) {
+      const row =
+        count === 0
+          ? this.#times.intern(times, timeAt, 1)
+          : this.#times.extend(page.tailTimes[i] as number, count, times, timeAt);
+      if (row === 0) return false;
+      page.tailTimes[i] = row;
+      this.#lastRow = row;
+      this.#lastPlace = count === 0 ? -1 : count;
+      this.#lastTime[0] = timeMs;
+    }
+    page.newestTimes[i] = timeMs;
+    this.#addValue(page, i, count, words, at);
     return true;
   }
 
@@ -84,7 +64,7 @@ export class Tails {
     if (from === count) return;
     page.tailTimes[i] = this.#times.intern(times, from, count - from);
     page.newestTimes[i] = times[count - 1] as number;
-    for (let k = from; k < count; k++) this.#addValue(page, i, words, k * 2);
+    for (let k = from; k < count; k++) this.#addValue(page, i, k - from, words, k * 2);
   }
 
   /** Infinity for an empty tail. */
@@ -106,13 +86,9 @@ export class Tails {
 
   /** Writes the newest sample up to `timeMs` to the start of `times` and `words`. The tail must have one. */
   readNewestAt(page: SeriesPage, i: number, timeMs: number, times: Float64Array, words: Uint32Array): void {
-    const place = this.#times.readNewestAt(
-      page.tailTimes[i] as number,
-      page.tailCount[i] as number,
-      timeMs,
-      times,
-    );
-    const buffer = page.tailBuffer[i] as number;
+    const count = page.tailCount[i] as number;
+    const place = this.#times.readNewestAt(page.tailTimes[i] as number, count, timeMs, times);
+    const buffer = place === count - 1 ? 0 : (page.tailBuffer[i] as number);
     const from = buffer === 0 ? page.newestWords : this.#slab.slabOf(buffer).words;
     const at = (buffer === 0 ? i : unitOf(buffer) + place) * 2;
     words[0] = from[at] as number;
@@ -127,15 +103,18 @@ export class Tails {
   /** Writes the first `count` values to `into`, from word `at` on. */
   readValues(page: SeriesPage, i: number, count: number, into: Uint32Array, at: number): void {
     const buffer = page.tailBuffer[i] as number;
-    const words = buffer === 0 ? page.newestWords : this.#slab.slabOf(buffer).words;
-    const step = buffer === 0 ? 0 : 2;
-    for (
-      let k = at, from = (buffer === 0 ? i : unitOf(buffer)) * 2;
-      k < at + count * 2;
-      k += 2, from += step
-    ) {
-      into[k] = words[from] as number;
-      into[k + 1] = words[from + 1] as number;
+    const end = at + count * 2;
+    let k = at;
+    if (buffer !== 0) {
+      const { words } = this.#slab.slabOf(buffer);
+      const bufferedEnd = Math.min(end, at + ((page.tailCount[i] as number) - 1) * 2);
+      for (let from = unitOf(buffer) * 2; k < bufferedEnd;) into[k++] = words[from++] as number;
+    }
+    const low = page.newestWords[i * 2] as number;
+    const high = page.newestWords[i * 2 + 1] as number;
+    for (; k < end; k += 2) {
+      into[k] = low;
+      into[k + 1] = high;
     }
   }
 
@@ -144,7 +123,7 @@ export class Tails {
     if (buffer === 0) return true;
     const { words } = this.#slab.slabOf(buffer);
     const start = unitOf(buffer) * 2;
-    for (let k = start; k < start + (page.tailCount[i] as number) * 2; k += 2)
+    for (let k = start; k < start + ((page.tailCount[i] as number) - 1) * 2; k += 2)
       if (!page.isNewestValue(i, words, k)) return false;
     return true;
   }
@@ -161,39 +140,32 @@ export class Tails {
     this.#buffers--;
   }
 
-  #addValue(page: SeriesPage, i: number, words: Uint32Array, at: number): void {
-    const count = page.tailCount[i] as number;
-    let buffer = page.tailBuffer[i] as number;
-    if (buffer === 0 && (count === 0 ? page.lastChunk[i] === 0 : !page.isNewestValue(i, words, at)))
-      buffer = this.#openBuffer(page, i);
-    this.#setValue(page, i, buffer, words, at);
+  /** Adds the value that follows the tail's `count` values. */
+  #addValue(page: SeriesPage, i: number, count: number, words: Uint32Array, at: number): void {
+    const newest = page.newestWords;
+    const low = newest[i * 2] as number;
+    const high = newest[i * 2 + 1] as number;
+    const buffer = page.tailBuffer[i] as number;
+    if (buffer === 0) {
+      if (count === 0 ? page.lastChunk[i] === 0 : low !== words[at] || high !== words[at + 1])
+        this.#openBuffer(page, i);
+    } else if (count > 0) {
+      const into = this.#slab.slabOf(buffer).words;
+      const place = (unitOf(buffer) + count - 1) * 2;
+      into[place] = low;
+      into[place + 1] = high;
+    }
+    newest[i * 2] = words[at] as number;
+    newest[i * 2 + 1] = words[at + 1] as number;
     page.tailCount[i] = count + 1;
   }
 
-  /** Writes the value that follows the tail's last one. */
-  #setValue(page: SeriesPage, i: number, buffer: number, words: Uint32Array, at: number): void {
-    const low = words[at] as number;
-    const high = words[at + 1] as number;
-    page.newestWords[i * 2] = low;
-    page.newestWords[i * 2 + 1] = high;
-    if (buffer === 0) return;
-    const into = this.#slab.slabOf(buffer).words;
-    const place = (unitOf(buffer) + (page.tailCount[i] as number)) * 2;
-    into[place] = low;
-    into[place + 1] = high;
-  }
-
-  #openBuffer(page: SeriesPage, i: number): number {
+  /** The buffer begins with all values that the tail has now. */
+  #openBuffer(page: SeriesPage, i: number): void {
     const buffer = this.#slab.allocate(bufferBytes);
-    this.readValues(
-      page,
-      i,
-      page.tailCount[i] as number,
-      this.#slab.slabOf(buffer).words,
-      unitOf(buffer) * 2,
-    );
+    const { words } = this.#slab.slabOf(buffer);
+    this.readValues(page, i, page.tailCount[i] as number, words, unitOf(buffer) * 2);
     page.tailBuffer[i] = buffer;
     this.#buffers++;
-    return buffer;
   }
 }

@@ -12,7 +12,7 @@
  * mixed there is a table by the hash of the encoded bytes, where a newer column takes an older one's place.
  */
 import { ByteWriter } from '../../../lib/base/index.ts';
-import { decodeTimestamps, encodeTimestamps } from '../codec/timestamps.ts';
+import { decodeTimestamps, encodeRelativeTimes } from '../codec/timestamps.ts';
 import { type ChunkSlab, unitOf } from './chunk_slab.ts';
 import { SampleColumn } from './sample_column.ts';
 import { tailSamples } from './series_page.ts';
@@ -170,7 +170,7 @@ export class TimeColumns {
     for (let k = 0; k < count; k++) relative[k] = (times[k] as number) - firstMs;
     const sink = this.#sink;
     sink.reset();
-    encodeTimestamps(relative, 0, count, sink);
+    encodeRelativeTimes(relative, count, sink);
     return this.#place({ firstMs, count, bytes: sink.bytes.subarray(0, sink.length) });
   }
 
