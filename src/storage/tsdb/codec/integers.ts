@@ -284,8 +284,8 @@ export function encodeIntegers(integers: Float64Array, plan: Plan, out: ByteWrit
 const steps = new Int32Array(32);
 
 /**
- * Appends `values[from, to)` in order 1 without a plan, which takes a third of the time: the head compresses
- * such a column for every 16 samples of a series. Writes nothing and returns false unless they are few, are integers of 31 bits and never fall.
+ * Appends `values[from, to)` in order 1 without a plan, because the head compresses such a column for every 16 samples
+ * of a series. Writes nothing and returns false unless they are few, are integers of 31 bits and never fall.
  */
 export function encodeShortCounter(values: Float64Array, from: number, to: number, out: ByteWriter): boolean {
   const count = to - from - 1;

@@ -15,8 +15,8 @@ const column = fc
     return values;
   });
 
-test("property: the head's columns come back bit for bit, whether or not they are counters", () => {
-  fc.assert(
+test("property: the head's columns come back bit for bit, whether or not they are counters", async () => {
+  await fc.assert(
     fc.property(column, (values) => {
       const [out, count] = [new ByteWriter(), values.length];
       encodeValueWords(values, new Uint32Array(values.buffer), count, out);
