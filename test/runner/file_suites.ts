@@ -39,7 +39,7 @@ const slow = [
   'src/storage/tsdb/split/*',
   'test/simulation/simulation.test.ts',
   'test/simulation/nodes/scenarios/*/{exposed_timestamps,history,pairs,paused_leader,planned_work,pushgateway,scaling}.test.ts',
-  'test/simulation/nodes/scenarios/*/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,builtin_alerts,clocks,connections,deletion_faults,demotion,disk_faults,each_setting,label_cache,large_cluster,large_rule,last_of_two,long_partition,lost_disks,moved_rules,one_configuration,outage,refused_samples,retention,second_opinion,series_limits,split,split_history,staleness,team_limits}.test.ts',
+  'test/simulation/nodes/scenarios/*/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,builtin_alerts,clocks,connections,deletion_faults,demotion,disk_faults,each_setting,label_cache,large_cluster,large_rule,last_of_two,long_partition,lost_disks,moved_rules,one_configuration,outage,refused_samples,retention,series_limits,split,split_history,staleness,team_limits}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/e2e/node/processes.test.ts` covers the node as a whole. */
