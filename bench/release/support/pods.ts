@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { BenchCluster } from '../../cluster/support/bench_cluster.ts';
 import { Fleet } from '../../cluster/support/millions/fleet.ts';
 import { lostScrapes, missedScrapes } from '../../cluster/support/millions/ledger.ts';
+import type { Values } from '../../cluster/support/millions/pod_series.ts';
 import { dashboardQueries } from '../../cluster/support/millions/queries.ts';
 import { type Load, memoryUnderLoad } from './load.ts';
 
@@ -17,14 +18,14 @@ const warmUpPhases = 3;
  */
 const startParts = 4;
 
-export const pods: Load = {
+export const pods = (values: Values): Load => ({
   measures: { CPU: { unit: 's/min' }, 'CPU of the queries': { unit: 's' }, memory: memoryUnderLoad },
   warmUpPhases,
   isSimultaneous: true,
   async prepare(scale) {
     return async ({ scope, ...place }) => {
       await mkdir(place.directory);
-      const serving = Fleet.start(200_000 * scale, intervalMs, 'usual', join(place.directory, 'pods.json'));
+      const serving = Fleet.start(200_000 * scale, intervalMs, values, join(place.directory, 'pods.json'));
       const fleet = scope.adopt(await serving, (started) => started.close());
       const options = {
         flags: ['--workers=1', '--query.cache-size=0'],
@@ -65,4 +66,4 @@ export const pods: Load = {
       };
     };
   },
-};
+});

@@ -143,17 +143,15 @@ export class Tails {
   /** Adds the value that follows the tail's `count` values. */
   #addValue(page: SeriesPage, i: number, count: number, words: Uint32Array, at: number): void {
     const newest = page.newestWords;
-    const low = newest[i * 2] as number;
-    const high = newest[i * 2 + 1] as number;
     const buffer = page.tailBuffer[i] as number;
     if (buffer === 0) {
-      if (count === 0 ? page.lastChunk[i] === 0 : low !== words[at] || high !== words[at + 1])
+      if (count === 0 ? page.lastChunk[i] === 0 : !page.isNewestValue(i, words, at))
         this.#openBuffer(page, i);
     } else if (count > 0) {
       const into = this.#slab.slabOf(buffer).words;
       const place = (unitOf(buffer) + count - 1) * 2;
-      into[place] = low;
-      into[place + 1] = high;
+      into[place] = newest[i * 2] as number;
+      into[place + 1] = newest[i * 2 + 1] as number;
     }
     newest[i * 2] = words[at] as number;
     newest[i * 2 + 1] = words[at + 1] as number;
