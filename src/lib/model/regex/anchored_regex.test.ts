@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
+import { limitInputs } from '../../base/index.ts';
 import { cpuMs } from '../../base/testing/measure.ts';
 import { BadRegexError } from '../errors.ts';
 import { AnchoredRegex } from './anchored_regex.ts';
+import { re2 } from './engine.ts';
 import { shapeOf } from './shape.ts';
 
 const compile = (pattern: string): AnchoredRegex => AnchoredRegex.compile(pattern);
@@ -119,7 +121,8 @@ function patternsOf(atoms: readonly string[]): fc.Arbitrary<string> {
 
 function assertAgreement(pattern: string, texts: readonly string[]): void {
   const regex = compile(pattern);
-  const backtracking = new RegExp(`^(?:${pattern})$`, 'su');
+  // V8 misreads a `^` that cannot match: it finds no match of `^(?:(?:.*?a^|)?|)$` in an empty text.
+  const backtracking = new RegExp(`^(?:${pattern.replaceAll('^', '(?<!.)')})$`, 'su');
   for (const candidate of [...texts, ...(regex.setMatches ?? []).slice(0, 20)]) {
     const shown = `${pattern} on ${JSON.stringify(candidate)}`;
     assert.equal(regex.test(candidate), regex.testByEngine(candidate), shown);
@@ -179,4 +182,24 @@ test('expansion follows Go: numbers, names, braces, doubled dollars', () => {
   assert.equal(expand('plain'), 'plain');
   assert.equal(regex.expand('nothing', '$1'), undefined);
   assert.equal(compile('(.*)').expand('a\nb', '$1'), 'a\nb');
+});
+
+test("a request's pattern with thousands of open branches matches the same texts, and builds no DFA states", (context) => {
+  limitInputs(100e6);
+  context.after(() => limitInputs(Infinity));
+  const byDfa = context.mock.method(re2().prototype, 'testExact');
+  const ofRequest = (pattern: string) => AnchoredRegex.ofRequest(() => compile(pattern));
+  const hosts = Array.from({ length: 3000 }, (_, i) => `h${i}.x`).join('|');
+  const long = 'a'.repeat(60);
+  for (const [pattern, text] of [
+    [`${'a?'.repeat(3000)}b`, `${long}b`],
+    [`.{0,99}(${hosts})`, `${long}h7-x`],
+    [`(${hosts})+`, 'h7-x'.repeat(15)],
+  ]) {
+    assert.deepEqual([ofRequest(pattern).test(text), ofRequest(pattern).test(`${text}c`)], [true, false]);
+    assert.equal(byDfa.mock.callCount(), 0);
+  }
+  // A variable of Grafana's has few branches open after its first characters.
+  assert.equal(ofRequest(`(${hosts}):[a-z]+`).test(`h7-x:${long}`), true);
+  assert.equal(byDfa.mock.callCount(), 1);
 });

@@ -4,7 +4,7 @@
  * node. Patterns that are no more than literals and wildcards, most of them, never reach the engine.
  */
 import type { RE2JS, Matcher as Re2Matcher } from 're2js';
-import { errorText, InputBudget, inputBytesMax, tooLargeInput } from '../../base/index.ts';
+import { errorText, inputBytesMax, tooLargeInput } from '../../base/index.ts';
 import { BadRegexError, RegexLimitError } from '../errors.ts';
 import { seriesLengthMax } from '../labels/series_size.ts';
 import { re2 } from './engine.ts';
@@ -24,9 +24,12 @@ const cachedLengthMax = 4096;
 
 /**
  * Compiling takes memory for each atom, and matching with groups for each pair of a group and an atom. Building a state of
- * the engine leaves garbage for each branch that is open in it.
+ * the engine's DFA leaves garbage for each branch that is open in it.
  */
 const bytesOf = { atom: 500, groupAtom: 32, branch: 200 } as const;
+/** A match whose states could leave more than this share of an input's memory uses the NFA, which leaves no garbage. */
+const garbageShareMax = 1 / 8;
+const quantifier = /[*+{]|(?<!\()\?/;
 /** In one request. Compiling one takes 10 KB, and up to a millisecond. */
 const unicodeClassesMax = 1_000;
 const unicodeClass = /\\p|-(?:\\x\{|[\u0100-\uffff])/gi;
@@ -59,11 +62,12 @@ class Program {
     this.texts = new Set(this.shape?.texts);
   }
 
-  /** How many branches can be open at every character. Without a loop, alternatives are open only where they begin. */
+  /** How many branches can be open at every character. Alternatives are open only once, unless a quantifier precedes or repeats them. */
   get branches(): number {
+    if (this.#branches !== undefined) return this.#branches;
     const { pattern, atoms } = this;
-    this.#branches ??=
-      Math.max(0, atoms - pattern.length) + countOf(pattern, /[*+]/.test(pattern) ? /[?*+|]/g : /\?/g);
+    const reopens = quantifier.test(pattern.slice(0, pattern.lastIndexOf('|') + 1)) || /\)[*+]/.test(pattern);
+    this.#branches = Math.max(0, atoms - pattern.length) + countOf(pattern, reopens ? /[?*+|]/g : /[?*+]/g);
     return this.#branches;
   }
 
@@ -88,8 +92,6 @@ export class AnchoredRegex {
   /** Matches of longer texts are timed. */
   readonly #untimedLengthMax: number;
   #verdicts: Map<string, boolean> | undefined;
-  /** The most garbage that memory has been reserved for. */
-  #garbageBytes = 0;
 
   private constructor(program: Program, isOfRequest: boolean) {
     const { pattern, shape, atoms } = program;
@@ -198,7 +200,11 @@ export class AnchoredRegex {
     const known = this.#verdicts?.get(text);
     if (known !== undefined) return known;
     const before = slowMatchCount();
-    const verdict = this.#timed(text, () => this.testByEngine(text));
+    const { branches, engine } = this.#program;
+    const usesDfa = branches * text.length * bytesOf.branch <= inputBytesMax() * garbageShareMax;
+    const verdict = this.#timed(text, () =>
+      usesDfa ? engine.testExact(text) : engine.matcher(text).matches(),
+    );
     if (slowMatchCount() > before && text.length <= verdicts.lengthMax) {
       this.#verdicts ??= new Map();
       if (this.#verdicts.size < verdicts.max) this.#verdicts.set(text, verdict);
@@ -207,7 +213,6 @@ export class AnchoredRegex {
   }
 
   #timed<T>(text: string, match: () => T): T {
-    this.#reserveGarbage(text.length);
     try {
       return timedMatch(this.#program.atoms, text.length, match);
     } catch (error) {
@@ -215,14 +220,6 @@ export class AnchoredRegex {
       this.#program.compiled = undefined;
       throw error;
     }
-  }
-
-  /** During a match only V8 can collect garbage, and it waits until the heap has doubled. Later matches use the same memory again. */
-  #reserveGarbage(length: number): void {
-    const bytes = Math.min(inputBytesMax(), this.#program.branches * length * bytesOf.branch);
-    if (bytes <= 2 * this.#garbageBytes) return;
-    new InputBudget('the regular expression').take(bytes);
-    this.#garbageBytes = bytes;
   }
 
   /** As test, always by the engine: what the fast paths are held against. */

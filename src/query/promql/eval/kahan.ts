@@ -28,6 +28,11 @@ export function lostBits(sum: number, value: number, total: number): number {
   return Math.abs(sum) >= Math.abs(value) ? sum - total + value : value - total + sum;
 }
 
+/** The mean of `count` values whose sum is `sum + lost`. Adding those two first would round twice, and a constant's mean would differ from it. */
+export function meanOfSum(sum: number, lost: number, count: number): number {
+  return sum / count + lost / count;
+}
+
 /** Unlike `!Number.isFinite`, this is false for NaN. */
 export function isInfinite(value: number): boolean {
   return value === Number.POSITIVE_INFINITY || value === Number.NEGATIVE_INFINITY;

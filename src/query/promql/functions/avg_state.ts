@@ -1,7 +1,7 @@
 /**
  * The mean of a stream of values: a compensated sum until it would overflow, a running mean from then on.
  */
-import { isInfinite, KahanSum } from '../eval/kahan.ts';
+import { isInfinite, KahanSum, meanOfSum } from '../eval/kahan.ts';
 
 export class AvgState {
   #sum = new KahanSum();
@@ -32,6 +32,6 @@ export class AvgState {
 
   get mean(): number {
     if (this.#isMean) return this.#sum.total;
-    return this.#sum.sum / this.#count + this.#sum.compensation / this.#count;
+    return meanOfSum(this.#sum.sum, this.#sum.compensation, this.#count);
   }
 }

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { atOnce } from '../../../lib/base/index.ts';
-import { Labels } from '../../../lib/model/index.ts';
+import { Folds, Labels } from '../../../lib/model/index.ts';
 import type { Grid } from '../eval/grid.ts';
+import { KahanSum } from '../eval/kahan.ts';
 import { SampleCounts } from '../eval/sample_counts.ts';
 import { StepWindowsCache } from '../eval/step_windows.ts';
 import { type RangeShape, runWindows, type Window, type WindowKernel } from '../eval/windows.ts';
@@ -18,6 +19,7 @@ import {
   sumColumn,
 } from './column_kernels.ts';
 import { extrapolated, ofLastTwo } from './extrapolation.ts';
+import { foldKernels } from './fold_kernels.ts';
 
 const shift = { atMs: undefined, offsetMs: 5_000 };
 
@@ -180,4 +182,47 @@ test('scan returns undefined if any sample is NaN', async () => {
     }),
   );
   for (const { scan } of kernels) assert.notEqual(scan?.(Float64Array.of(0.1, 0.2, 3)), undefined);
+});
+
+/** Prices and ratios: their sums are seldom exact in a float. */
+const decimal = fc.integer({ min: 1, max: 10_000 }).map((cents) => cents / 100);
+
+test("a sum of decimals equals Prometheus' to the last bit, wherever its window begins", async () => {
+  const decimals = fc.array(fc.tuple(gapMs, decimal), { maxLength: 60, size: 'max' });
+  await fc.assert(
+    fc.property(decimals, grids, (list, grid) => {
+      const cache = new StepWindowsCache(grid, shift, 200_000);
+      const { values } = compute(sumColumn(false, marked), cache, list, grid);
+      const { timestamps, values: samples } = columnsOf(list);
+      const { from, to } = cache.of(timestamps);
+      for (const [step, sum] of values.entries()) {
+        const expected = new KahanSum();
+        for (const sample of samples.subarray(from[step], to[step])) expected.add(sample);
+        assert.equal(sum, expected.total);
+      }
+    }),
+  );
+});
+
+test('the mean of a constant is that constant, so that `x > avg_over_time(x[1h])` does not fire', async () => {
+  await fc.assert(
+    fc.property(decimal, fc.array(gapMs, { maxLength: 60, size: 'max' }), grids, (constant, gaps, grid) => {
+      const list = gaps.map((gap): [number, number] => [gap, constant]);
+      const cache = new StepWindowsCache(grid, shift, 200_000);
+      const { values, present } = compute(sumColumn(true, marked), cache, list, grid);
+      for (const [step, mean] of values.entries()) if (present[step] === 1) assert.equal(mean, constant);
+    }),
+  );
+});
+
+test('so is its mean over a long window, which is joined from folds', async () => {
+  await fc.assert(
+    fc.property(decimal, fc.integer({ min: 1, max: 3000 }), (constant, count) => {
+      const [part, whole] = [new Folds('sum', 1), new Folds('sum', 1)];
+      const { timestamps, values } = columnsOf(Array(count).fill([1000, constant]));
+      part.addSamples(0, timestamps, values, undefined);
+      for (let parts = 0; parts < 3; parts++) whole.addFold(0, part, 0);
+      assert.equal(foldKernels.get('avg_over_time')?.result(whole, 0, undefined), constant);
+    }),
+  );
 });

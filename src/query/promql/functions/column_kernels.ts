@@ -232,13 +232,13 @@ export function sumColumn(
         const from = froms[step] as number;
         const to = tos[step] as number;
         if (to === from) continue;
-        const sum = sums.between(from, to);
-        // Where it is not exact enough.
-        if (Number.isNaN(sum)) {
+        const result = sums.between(from, to, isMean ? to - from : 1);
+        // The window is read again where the running sums are not exact enough.
+        if (Number.isNaN(result)) {
           if (rereadLeft < 0) return step;
           rereadLeft -= to - from;
           values[step] = ofWindow(samples, from, to);
-        } else values[step] = isMean ? sum / (to - from) : sum;
+        } else values[step] = result;
       }
       return undefined;
     },

@@ -1,6 +1,7 @@
 /** The range functions that can be computed from the fold of a window, with the same result as from its samples. */
 import { Fold, type FoldKind, type Folds } from '../../../lib/model/index.ts';
 import type { FunctionName } from '../../../lib/promql/index.ts';
+import { meanOfSum } from '../eval/kahan.ts';
 import type { Window } from '../eval/windows.ts';
 import { extrapolationBetween } from './extrapolation.ts';
 
@@ -63,7 +64,8 @@ export const foldKernels: ReadonlyMap<string, FoldKernel> = new Map(
     avg_over_time: {
       kind: 'sum',
       samplesMin: 1,
-      result: (folds, row) => folds.get(row, Fold.Sum) / folds.get(row, Fold.Count),
+      result: (folds, row) =>
+        meanOfSum(folds.get(row, Fold.Sum), folds.get(row, Fold.SumRest), folds.get(row, Fold.Count)),
     },
     count_over_time: field('ends', Fold.Count),
     first_over_time: field('ends', Fold.First),

@@ -4,6 +4,7 @@
  * not, each is a pair of floats (Dekker, "A Floating-Point Technique for Extending the Available Precision", 1971), which
  * has some 106 bits.
  */
+import { lostBits, meanOfSum } from '../eval/kahan.ts';
 
 /** Sums of this size in relation to all that was added have their last bit right, up to the longest columns. `Folds.isExact` relies on both. */
 const exactShare = 2 ** -30;
@@ -76,13 +77,16 @@ export class RunningSums {
     this.#goodAbove = length > exactLengthMax ? Number.NaN : all * exactShare;
   }
 
-  /** NaN when the difference may not be exact, or samples are not finite. */
-  between(from: number, to: number): number {
-    const high = this.#high;
-    const sum = (high[to] as number) - (high[from] as number);
-    if (this.#isExact) return sum;
+  /** The window's sum, divided by `divisor`. NaN when the difference may not be exact, or samples are not finite. */
+  between(from: number, to: number, divisor: number): number {
+    const later = this.#high[to] as number;
+    const earlier = this.#high[from] as number;
+    const difference = later - earlier;
+    if (this.#isExact) return difference / divisor;
     const low = this.#low;
-    const corrected = sum + ((low[to] as number) - (low[from] as number));
-    return Math.abs(corrected) > this.#goodAbove ? corrected : Number.NaN;
+    const rest = lostBits(later, -earlier, difference) + ((low[to] as number) - (low[from] as number));
+    const sum = difference + rest;
+    if (!(Math.abs(sum) > this.#goodAbove)) return Number.NaN;
+    return meanOfSum(sum, lostBits(difference, rest, sum), divisor);
   }
 }

@@ -16,7 +16,7 @@ import {
 } from '../../../lib/model/index.ts';
 import type { DownsamplingNotes } from '../eval/downsampling_notes.ts';
 import { type Grid, lookupMs } from '../eval/grid.ts';
-import { KahanSum } from '../eval/kahan.ts';
+import { KahanSum, meanOfSum } from '../eval/kahan.ts';
 import { type MixedKernel, wholeWindow } from '../eval/mixed_windows.ts';
 import type { SeriesNotes } from '../eval/notes.ts';
 import {
@@ -230,7 +230,7 @@ export class SummarizedWindows {
     const points = this.#end - this.#from;
     if (use === 'count') return samples;
     if (use === 'min' || use === 'max') return floats === 0 ? undefined : best;
-    if (floats === points) return use === 'sum' ? sum.total : sum.total / samples;
+    if (floats === points) return use === 'sum' ? sum.total : meanOfSum(sum.sum, sum.compensation, samples);
     this.#run.notes.approximate(`${this.#run.func} of native histograms`, this.#series, summary);
     return scaled(this.#kernel(this.#from, this.#end), use === 'sum' ? samples / points : 1);
   }

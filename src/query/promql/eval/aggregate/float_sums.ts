@@ -16,7 +16,7 @@ import {
 } from '../../../../formats/series/index.ts';
 import type { ByteWriter } from '../../../../lib/base/index.ts';
 import type { StepSeries } from '../../types.ts';
-import { isInfinite, lostBits } from '../kahan.ts';
+import { isInfinite, lostBits, meanOfSum } from '../kahan.ts';
 import { endStepOf, firstStepOf, isEmptyColumn, isWhole } from '../values.ts';
 import type { ReadContext } from './group_state.ts';
 
@@ -144,8 +144,11 @@ export class FloatSums {
   /** The step must have values. */
   mean(i: number): number {
     const count = this.count(i);
-    const mean =
-      (this.#cells[this.#sums + i] as number) / count + (this.#cells[this.#lost + i] as number) / count;
+    const mean = meanOfSum(
+      this.#cells[this.#sums + i] as number,
+      this.#cells[this.#lost + i] as number,
+      count,
+    );
     return this.#scaled?.[i] === 1 ? mean * up : mean;
   }
 
