@@ -125,6 +125,13 @@ test('npm scripts that the pages name exist', () => {
   }
 });
 
+test('the commands of the manual name the files and the image of this version', () => {
+  const { version } = JSON.parse(read('package.json')) as { version: string };
+  const manual = pages.filter((page) => page !== 'CHANGELOG.md');
+  const named = manual.flatMap((page) => all(read(page), /torchring[-_:](\d+\.\d+\.\d+)/g));
+  assert.deepEqual(sorted(named), [version]);
+});
+
 test('docs/reference/http-api.md has every route', () => {
   const page = read('docs/reference/http-api.md');
   const routes = [...sources]

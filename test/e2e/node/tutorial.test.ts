@@ -37,7 +37,7 @@ test('the tutorial leads from an app to a page, and its files run on other nodes
       .replace(/^torchring (query|status).*/gm, `$& --url=localhost:${basePort}`)
       .replace(
         /^torchring local.*/,
-        `exec $& --base-port=${basePort} --workers=1 --web.enable-admin-api --heartbeat=http://127.0.0.1:${heartbeat}`,
+        `exec $& --base-port=${basePort} --workers=1 --heartbeat=http://127.0.0.1:${heartbeat}`,
       ),
   );
   const environment = { PATH: `${root}/bin:${dirname(process.execPath)}:${process.env['PATH']}` };
