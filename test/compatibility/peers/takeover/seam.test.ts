@@ -48,6 +48,8 @@ async function* scrapeFaults(
   team: ChangingTeam,
   takenOverMs: number,
 ): AsyncGenerator<string> {
+  // The scrapes in flight are stored by then, so that both queries see the same ones.
+  const settledMs = Date.now() - intervalMs;
   const all = await stored(node, '{__name__=~".+_by",site=""}');
   for (const { metric, times, values } of all) {
     const name = JSON.stringify(metric);
@@ -64,8 +66,10 @@ async function* scrapeFaults(
       some.flatMap(({ metric, times }) => (metric['instance'] === instance ? times : [])).sort();
     const times = timesIn(all.filter(({ metric }) => metric['__name__'] === 'scraped_by'));
     const endMs = removedMs.cluster ?? Date.now();
-    if (timesIn(ups).length > times.length + Number(removedMs.cluster === undefined))
-      yield `up of ${instance} has other scrapes`;
+    for (const up of ups.filter(({ metric }) => metric['instance'] === instance))
+      for (const [i, ms] of up.times.entries())
+        if (ms < settledMs && !times.includes(ms))
+          yield `another scrape at ${new Date(ms).toISOString()}: ${JSON.stringify(up.metric)} is ${up.values[i]}`;
     if (endMs - addedMs < applyMs) continue;
     if (!((times[0] as number) < addedMs + applyMs && (times.at(-1) as number) > endMs - applyMs))
       yield `${instance} lacks its start or end`;
