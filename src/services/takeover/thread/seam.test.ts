@@ -22,6 +22,8 @@ interface Case extends Partial<SeamSettings> {
   readonly pushedUps?: readonly number[];
   readonly range?: Range;
   readonly staleMs?: number;
+  /** Those of the stored samples that are staleness markers. */
+  readonly markers?: number[];
 }
 
 /** The timestamps that an import adds. That of a marker which it makes is negative. */
@@ -54,7 +56,12 @@ function imported(theirs: readonly number[], stored: readonly number[], given: C
   if (given.pushedUps) all.push(seriesOf(given.pushedUps, { ...labels, __name__: 'up' }));
   const origin = originsIn(all, settings)(series);
   if (origin === undefined) return [...series.timestamps];
-  const { picks, marker } = choose(series, within(stored, overlapMs), origin, range);
+  const { picks, marker } = choose(
+    series,
+    { times: [...within(stored, overlapMs)], markers: given.markers ?? [] },
+    origin,
+    range,
+  );
   return picks.map((at, i) => (i === marker ? -1 : 1) * (series.timestamps[at] as number));
 }
 
@@ -93,6 +100,19 @@ test("Prometheus' scrapes end at the cluster's first, without a gap, however the
       before,
       `seed ${seed}`,
     );
+  }
+});
+
+test('a target that both systems have dropped gains no scrape, wherever a read begins', () => {
+  const ours = [...every(5_000, 101_000, 131_000), 147_000];
+  for (const lastMs of [134_000, 139_000]) {
+    const theirs = [...every(5_000, 4_000, lastMs), lastMs + 11_000];
+    const given = { beganMs: 90_000, takenOverMs: 160_000, staleMs: lastMs + 11_000, markers: [147_000] };
+    for (let minMs = 100_000; minMs < 150_000; minMs += 500) {
+      const range = { minMs, maxMs: minMs + 60_000 };
+      const added = imported(theirs, ours, { ...given, range, heldFromMs: minMs });
+      assert.deepEqual(added, [], `from ${minMs}`);
+    }
   }
 });
 

@@ -15,6 +15,12 @@ export interface Origin {
   readonly covered: Range | undefined;
 }
 
+/** The cluster's timestamps of a series, and those among them of staleness markers. */
+export interface Stored {
+  readonly times: number[];
+  readonly markers: number[];
+}
+
 type Choice = { readonly picks: number[]; readonly marker: number | undefined };
 const nextOf = (all: Float64Array, ms: number): number => all[lowerBound(all, 0, all.length, ms)] ?? Infinity;
 export const has = (all: Float64Array, ms: number): boolean => nextOf(all, ms) === ms;
@@ -22,12 +28,14 @@ const isWithin = (ms: number, range?: Range): boolean => !!range && ms >= range.
 
 /**
  * Returns the positions of the samples to import, and the position among them of one that becomes a staleness marker.
- * `stored` has the cluster's timestamps of the series. Those outside `range` may be its own or imported ones.
+ * The stored samples outside `range` may be the cluster's own or imported ones.
  */
-export function choose(series: SeriesColumns, stored: Float64Array, origin: Origin, range: Range): Choice {
-  const { timestamps: times } = series;
+export function choose(series: SeriesColumns, inCluster: Stored, origin: Origin, range: Range): Choice {
+  const [{ timestamps: times }, stored] = [series, Float64Array.from(inCluster.times)];
   const own = stored.filter((ms) => isWithin(ms, range) && !has(times, ms));
-  const firstMs = nextOf(own, origin.beganMs);
+  // A marker ends samples that the cluster has produced before the range.
+  const hasEnded = range.minMs >= origin.beganMs && inCluster.markers.includes(own[0] ?? Number.NaN);
+  const firstMs = hasEnded ? range.minMs : nextOf(own, origin.beganMs);
   const heldFromMs = firstMs < Infinity ? Infinity : Math.max(origin.heldFromMs, origin.ownFromMs);
   const endMs = Math.min(firstMs, origin.endMs);
   // The cluster may have run before this takeover. Each of its samples then stands for Prometheus' next one.

@@ -14,7 +14,7 @@ import {
 import { sliceOf, type TransferClient } from '../../../storage/transfer/index.ts';
 import { overlapMs, type Range } from '../machine/state.ts';
 import { originsIn, type SeamSettings } from './origins.ts';
-import { choose, type Origin } from './seam.ts';
+import { choose, type Origin, type Stored } from './seam.ts';
 
 const dayMs = 86_400_000;
 const batchMax = { samples: 500_000, series: 2_000, names: 200 } as const;
@@ -23,6 +23,8 @@ const patternLengthMax = 4_000;
 
 type Cluster = Pick<TransferClient, 'info' | 'shardOf' | 'ranges' | 'read'>;
 type Produced = SeriesColumns & { readonly origin: Origin };
+
+const nothingStored = (): Stored => ({ times: [], markers: [] });
 
 /** Returns the filter for one period, whose series are `all`. `onPushed` gets the live series that were pushed to Prometheus. */
 export async function seamFilter(
@@ -55,7 +57,8 @@ export async function seamFilter(
       if (!origin?.isProduced(timestamps[last] as number) && !isStaleAt(series, last))
         settings.onPushed(labels);
       if (origin === undefined) yield series;
-      else if ((timestamps[0] as number) >= origin.endMs) yield* chosen({ ...series, origin }, [], range);
+      else if ((timestamps[0] as number) >= origin.endMs)
+        yield* chosen({ ...series, origin }, nothingStored(), range);
       else {
         const count = batch.push({ ...sliceOf(series, 0, last + 1), origin });
         samples += last + 1;
@@ -78,21 +81,26 @@ async function* compared(cluster: Cluster, batch: Produced[], range: Range): Asy
     const narrow = matchers.filter(
       ({ name, value }) => name === metricNameLabel || value.length <= patternLengthMax,
     );
-    const stored = new Map(all.map(({ labels }) => [labels.key(), [] as number[]]));
+    const stored = new Map(all.map(({ labels }) => [labels.key(), nothingStored()]));
     // A read must stay within one UTC day.
     for (let fromMs = Math.max(0, startMs); fromMs <= endMs; fromMs += dayMs - (fromMs % dayMs)) {
       const toMs = Math.min(endMs, fromMs - (fromMs % dayMs) + dayMs - 1);
       for await (const one of cluster.read({ shard, selectors: [`{${narrow.join()}}`], fromMs, toMs })) {
-        const times = stored.get(one.labels.key());
-        if (times !== undefined) for (const ms of one.timestamps) times.push(ms);
+        const known = stored.get(one.labels.key());
+        if (known === undefined) continue;
+        for (let i = 0; i < one.timestamps.length; i++) {
+          const ms = one.timestamps[i] as number;
+          known.times.push(ms);
+          if (isStaleAt(one, i)) known.markers.push(ms);
+        }
       }
     }
-    for (const series of all) yield* chosen(series, stored.get(series.labels.key()) ?? [], range);
+    for (const series of all) yield* chosen(series, stored.get(series.labels.key()) as Stored, range);
   }
 }
 
-function* chosen(series: Produced, stored: readonly number[], range: Range): Generator<SeriesColumns> {
-  const { picks, marker } = choose(series, Float64Array.from(stored), series.origin, range);
+function* chosen(series: Produced, stored: Stored, range: Range): Generator<SeriesColumns> {
+  const { picks, marker } = choose(series, stored, series.origin, range);
   if (picks.length === 0) return;
   const points = pickPoints(pointsOf(series), picks);
   if (marker !== undefined) {
