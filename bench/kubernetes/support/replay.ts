@@ -72,11 +72,15 @@ export async function startReceivers(
     policy: 'spread_large_targets: false',
   });
   try {
-    for (const node of isSpread ? cluster.nodes : [])
-      await until('the placement has settled', async () => (await viewOf(node))?.placement[0]?.settled);
+    if (isSpread) await untilPlaced(cluster);
   } catch (error) {
     await cluster.kill();
     throw error;
   }
   return cluster;
+}
+
+export async function untilPlaced({ nodes }: BenchCluster): Promise<void> {
+  for (const node of nodes)
+    await until('the placement has settled', async () => (await viewOf(node))?.placement[0]?.settled);
 }

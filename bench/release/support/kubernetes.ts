@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { BenchCluster } from '../../cluster/support/bench_cluster.ts';
 import { clusterTargets, type Target } from '../../kubernetes/support/cluster.ts';
 import { serveTargets } from '../../kubernetes/support/exporters.ts';
 import { historyBodies } from '../../kubernetes/support/history.ts';
@@ -10,7 +11,7 @@ import { readDashboardQueries, readRuleGroups } from '../../kubernetes/support/i
 import { groupsOf, meanGroupSeconds } from '../../kubernetes/support/measure.ts';
 import { withPlacement } from '../../kubernetes/support/programs.ts';
 import { instant, sendAll } from '../../kubernetes/support/queries.ts';
-import { deliver, startReceivers } from '../../kubernetes/support/replay.ts';
+import { deliver, startReceivers, untilPlaced } from '../../kubernetes/support/replay.ts';
 import { intervalMs, tickOf } from '../../kubernetes/support/series.ts';
 import type { PeerProcess } from '../../peers/process.ts';
 import { ruleEvaluations } from '../../peers/side_by_side.ts';
@@ -113,7 +114,18 @@ export function scrapesAndRules(): Load {
   };
 }
 
-export function dashboards(): Load {
+/** Spreads kube-state-metrics, and writes the next six minutes of scrapes. Returns their end. */
+async function spreadAfter({ targets, endMs }: History, cluster: BenchCluster): Promise<number> {
+  await cluster.configure(JSON.stringify({ scrape_configs: withPlacement(undefined) }));
+  await untilPlaced(cluster);
+  const laterMs = endMs + 6 * 60_000;
+  for (const body of historyBodies(targets, tickOf(endMs), tickOf(laterMs)))
+    await deliver(cluster.nodes[0] as PeerProcess, body);
+  return laterMs;
+}
+
+/** With `isSpreading`, the dashboards' hour has a change of placement, as in a new cluster. */
+export function dashboards(isSpreading: boolean): Load {
   const queries = readDashboardQueries(pathsIn('DASHBOARDS'));
   return {
     measures: { CPU: { unit: 's' }, time: { unit: 's' }, memory: memoryUnderLoad },
@@ -121,15 +133,19 @@ export function dashboards(): Load {
     async prepare(scale) {
       const history = historyOf(scale, 60);
       return async ({ scope, ...place }) => {
-        const starting = startReceivers(layout, { ...place, flags: ['--query.cache-size=0'] });
+        const starting = startReceivers(
+          { ...layout, isSpread: !isSpreading },
+          { ...place, flags: ['--query.cache-size=0'] },
+        );
         const cluster = scope.adopt(await starting, (started) => started.kill());
         const entry = cluster.nodes[0] as PeerProcess;
         await history.load(entry);
+        const endMs = isSpreading ? await spreadAfter(history, cluster) : history.endMs;
         let bodies: string[] = [];
         return {
           async phase() {
             const [startMs, startCpu] = [performance.now(), cluster.cpuSeconds];
-            bodies = (await sendAll(entry.url, queries, history.endMs)).map(({ body }) => body);
+            bodies = (await sendAll(entry.url, queries, endMs)).map(({ body }) => body);
             const time = (performance.now() - startMs) / 1000;
             return { CPU: cluster.cpuSeconds - startCpu, time, memory: cluster.residentBytes / 1e6 };
           },
