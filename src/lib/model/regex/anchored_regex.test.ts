@@ -195,7 +195,7 @@ test("a request's pattern with thousands of open branches matches the same texts
     [`${'a?'.repeat(3000)}b`, `${long}b`],
     [`.{0,99}(${hosts})`, `${long}h7-x`],
     [`(${hosts})+`, 'h7-x'.repeat(15)],
-  ]) {
+  ] as const) {
     assert.deepEqual([ofRequest(pattern).test(text), ofRequest(pattern).test(`${text}c`)], [true, false]);
     assert.equal(byDfa.mock.callCount(), 0);
   }

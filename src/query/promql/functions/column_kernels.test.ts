@@ -222,7 +222,7 @@ test('so is its mean over a long window, which is joined from folds', async () =
       const { timestamps, values } = columnsOf(Array(count).fill([1000, constant]));
       part.addSamples(0, timestamps, values, undefined);
       for (let parts = 0; parts < 3; parts++) whole.addFold(0, part, 0);
-      assert.equal(foldKernels.get('avg_over_time')?.result(whole, 0, undefined), constant);
+      assert.equal(foldKernels.get('avg_over_time')?.result(whole, 0, {} as Window), constant);
     }),
   );
 });
