@@ -33,6 +33,18 @@ async function samplesOf(server: Server, selector: string): Promise<[timeMs: num
   return values.map(([seconds, value]) => [Math.round(seconds * 1000), Number(value)]);
 }
 
+/** Judges the step between two samples of a series. The target has `served` the nodes' scrapes at these times. */
+function faultOfStep(lastMs: number, toMs: number, served: readonly number[]): string | undefined {
+  // A request follows its timestamp, which is rounded to the schedule. The first in the step is that of `lastMs`.
+  const earlier = served.filter((atMs) => atMs < toMs - intervalMs / 10);
+  const [firstMs = 0, ...later] = earlier.filter((atMs) => atMs >= lastMs);
+  // While a target moves, two nodes may make the same scrape.
+  if (later.some((atMs) => atMs - firstMs > intervalMs / 2)) return 'a served scrape is lost';
+  // A node that has stood still skips a scrape, and the next one has the time at which it really began.
+  const lateMs = earlier.length > 0 ? intervalMs / 2 : 0;
+  return toMs - lastMs > 2 * intervalMs + lateMs ? 'a hole' : undefined;
+}
+
 export const isInSync = async (node: TestNode): Promise<boolean> => (await node.get('/-/in-sync')).ok;
 
 export class Switch {
@@ -177,25 +189,26 @@ export class Switch {
   /** From before the nodes' start to `untilMs`, no series has a hole or doubled samples. A node that is `down` misses scrapes. */
   async checkSeam(untilMs: number, down = { fromMs: 0, toMs: 0 }): Promise<void> {
     const fromMs = this.#beganMs - intervalMs;
-    for (const selector of [
-      'up{job="app"}',
-      'federated',
-      'job:jobs:increase1h',
-      'ALERTS{alertname="Busy"}',
+    // A scrape that times out on a busy machine stores only its `up`.
+    const failed = (await samplesOf(this.node, 'up{job="federation"}')).filter(([, value]) => value === 0);
+    for (const { selector, path, without = [] } of [
+      { selector: 'up{job="app"}', path: '/metrics' },
+      { selector: 'federated', path: '/federate', without: failed },
+      { selector: 'job:jobs:increase1h' },
+      { selector: 'ALERTS{alertname="Busy"}' },
     ]) {
-      const samples = await samplesOf(this.node, selector);
-      const times = samples
+      const times = [...(await samplesOf(this.node, selector)), ...without]
         .map(([timeMs]) => timeMs)
-        .filter((timeMs) => timeMs >= fromMs && timeMs <= untilMs);
+        .filter((timeMs) => timeMs >= fromMs && timeMs <= untilMs)
+        .sort((a, b) => a - b);
       const distances = [...times, untilMs].map((timeMs, i) => timeMs - (times[i - 1] ?? fromMs));
-      const isMissed = (i: number): boolean =>
-        /^(up|federated)/.test(selector) &&
-        (times[i] ?? 0) > down.fromMs &&
-        (times[i - 1] ?? fromMs) < down.toMs;
-      assert.ok(
-        distances.every((ms, i) => ms <= 2 * intervalMs || isMissed(i)),
-        `${selector} has a hole: ${distances}`,
-      );
+      const served = this.world.nodeRequests.filter((one) => one.path === path).map(({ atMs }) => atMs);
+      assert.equal(served.length > 0, path !== undefined);
+      for (const [i, toMs] of [...times, untilMs].entries()) {
+        const lastMs = times[i - 1] ?? fromMs;
+        if (path !== undefined && toMs > down.fromMs && lastMs < down.toMs) continue;
+        assert.equal(faultOfStep(lastMs, toMs, served), undefined, `${selector}, step ${i}: ${distances}`);
+      }
       // The step from Prometheus' last scrape to the cluster's first has any length. Interleaved scrapes give further short steps.
       const first = distances.slice(1, -1).slice(0, 8);
       if (selector.startsWith('up'))

@@ -97,6 +97,8 @@ export class World {
   readonly pages: Readonly<Record<'team' | 'reference', Page[]>> = { team: [], reference: [] };
   /** The user agents of the requests to the team's `remote_write` receiver. */
   readonly writers: Set<string> = new Set();
+  /** The requests that the nodes have made, as they arrived. */
+  readonly nodeRequests: { readonly path: string; readonly atMs: number }[] = [];
   /** The timestamps of the pushed samples that the team's servers have acknowledged. */
   readonly acknowledged: number[] = [];
   /** The team's Prometheus, and the other one of a pair. */
@@ -210,6 +212,8 @@ ${name === 'team' ? `remote_write: [{url: 'http://${this.address}/write', queue_
 
   #respond(...[incoming, response]: Parameters<RequestListener>): void {
     const { url = '' } = incoming;
+    const agent = incoming.headers['user-agent']?.split('/')[0] ?? '';
+    if (agent === 'Torchring') this.nodeRequests.push({ path: url, atMs: Date.now() });
     response.setHeader('content-type', 'text/plain; version=0.0.4');
     if (url === '/metrics') {
       // With a timestamp, a scrape that times out on a busy machine marks nothing stale, which would resolve the alerts.
@@ -219,7 +223,7 @@ ${name === 'team' ? `remote_write: [{url: 'http://${this.address}/write', queue_
       response.end(`${levels.join('')}jobs_total ${jobsAt(Date.now() / 1000)}\n`);
     } else if (url === '/federate') response.end('federated{job="elsewhere",instance="far"} 1\n');
     else if (url === '/write') {
-      this.writers.add(incoming.headers['user-agent']?.split('/')[0] ?? '');
+      this.writers.add(agent);
       incoming.resume().on('end', () => response.end());
     } else {
       void json(incoming).then((body) => {
