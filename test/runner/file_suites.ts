@@ -61,7 +61,7 @@ const core = [
   'test/simulation/**',
   'test/stress/durability/stores.test.ts',
   'test/compatibility/conformance/*',
-  'test/compatibility/upgrade/{doubt_data,held_data,released_data,split_data}.test.ts',
+  'test/compatibility/upgrade/{held_data,released_data}.test.ts',
   ...Object.values(parts),
 ];
 

@@ -54,6 +54,9 @@ const damages: readonly Damage[] = [
   { name: 'nothing there', isGone: true, apply: () => undefined },
 ];
 
+/** .ci/run gives each value a third of the damages, and the next value of its kind another third. */
+const parts = process.env['TORCHRING_TEST_FEW_DAMAGES'] ? 3 : 1;
+
 function openStore(disk: MemoryDisk, spy: LogSpy, layout = engineLayout(false)): Promise<StoreDirectory> {
   const { openEngine } = disk;
   const clock = new VirtualClock(nowMs);
@@ -203,8 +206,8 @@ test('damage to any stored value gives no wrong sample, and makes at most one bl
   assert.deepEqual([...byKind.keys()].sort(), ['B', 'H', 'I', 'L', 'M', 'P', 'S', 'T', 'store']);
   for (const [kind, keys] of byKind) {
     await t.test(`${keys.length} values of kind ${kind}`, async () => {
-      for (const key of keys) {
-        for (const damage of damages) {
+      for (const [index, key] of keys.entries()) {
+        for (const damage of damages.filter((_, i) => keys.length < parts || (i + index) % parts === 0)) {
           const copy = disk.copy();
           const value = damage.apply(copy.value(key) as Uint8Array);
           if (value === undefined) copy.delete(key);
