@@ -404,6 +404,13 @@ test('3.10 leadership is handed to a voter that has the whole log; it campaigns 
   assert.deepEqual(vote?.body, { kind: 'voteResponse', preVote: false, granted: true });
 });
 
+test('3.10 the heir does not name the old leader as that of the new term', () => {
+  const heir = core('b');
+  receive(heir, 'a', 1, append(0, 0, []));
+  const effects = receive(heir, 'a', 1, { kind: 'timeoutNow' });
+  assert.deepEqual(effects.at(-1), { kind: 'leader', leader: undefined, term: 2 });
+});
+
 test('3.10 a transfer that leads to nothing is given up', () => {
   const node = leaderOfThree();
   node.propose(bytes('x'));

@@ -266,6 +266,7 @@ export class RaftCore {
   #becomeCandidate(transfer = false): void {
     assert(this.#role !== 'leader' && this.#canCampaign, 'only voters that do not lead campaign');
     this.#role = 'candidate';
+    this.#leader = undefined;
     this.#term += 1;
     this.#vote = this.#settings.selfId;
     this.#campaign(false, transfer);
