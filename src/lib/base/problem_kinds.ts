@@ -111,8 +111,9 @@ export const problemKinds = {
     remedy: 'Once every node has the new secret, restart them one at a time without the previous one.',
   },
   cluster_unauthenticated: {
-    title: 'No cluster secret',
-    remedy: 'Set --cluster.secret-file or the --cluster.tls-* flags on every node.',
+    title: 'No cluster secret required',
+    remedy:
+      'Set --cluster.secret-file or the --cluster.tls-* flags on every node. Then remove --cluster.insecure and an empty previous secret.',
   },
   certificate_expiring: {
     title: 'Certificate expires soon',

@@ -9,7 +9,7 @@ import { readSecrets } from './cluster_secret.ts';
 const unauthenticated: Problem = {
   code: 'cluster_unauthenticated',
   severity: 'warning',
-  message: 'The cluster has no secret: anyone who can reach the cluster port can read, write and delete data',
+  message: 'No secret is required: anyone who can reach the cluster port can read, write and delete data',
 };
 
 const previousSecret: Problem = {
