@@ -18,7 +18,7 @@ interface Values {
 
 const header = '# Written by "torchring stack values". Pass this file to Helm after your own values.\n';
 
-function preparations({ metadata, values }: Stack): string {
+function preparations({ metadata, values, hasSwitched }: Stack): string {
   const namespace = metadata.string('namespace') ?? 'default';
   const alertmanager = values.object('alertmanager');
   const prefix = alertmanager.object('alertmanagerSpec').string('routePrefix')?.replace(/\/$/, '') ?? '';
@@ -26,9 +26,12 @@ function preparations({ metadata, values }: Stack): string {
     alertmanager.boolean('enabled') === false
       ? 'amtool'
       : `kubectl -n ${namespace} exec service/alertmanager-operated -- amtool --alertmanager.url=http://localhost:9093${prefix}`;
-  return `Before the upgrade, create the cluster secret, and silence the stack's alerts about a slow rollout:
+  const silence = `silence the stack's alerts about a slow rollout:
+  ${amtool} silence add --duration=4h --author=torchring --comment=Rollout namespace=${namespace} 'alertname=~"${rolloutAlerts}"'
+`;
+  if (hasSwitched) return `Before the upgrade, ${silence}`;
+  return `Before the upgrade, ${silence}Also create the cluster secret:
   kubectl -n ${namespace} create secret generic ${secretName} --from-literal=secret="$(openssl rand -hex 32)"
-  ${amtool} silence add --duration=4h --author=torchring --comment=Switch namespace=${namespace} 'alertname=~"${rolloutAlerts}"'
 `;
 }
 
@@ -42,8 +45,7 @@ function writeValues(inputs: Inputs, settings: NodeSettings, given: Values, cli:
   if (found.length > 0)
     throw new Error(`the switch would fail:${found.map((text) => `\n- ${text}`).join('')}`);
   cli.out(header + yamlOf(switchValues(stack, settings, replicas)));
-  if (hasSwitched) return;
-  for (const text of warnings(stack, replicas)) cli.error(`Warning: ${text}\n`);
+  if (!hasSwitched) for (const text of warnings(stack, replicas)) cli.error(`Warning: ${text}\n`);
   cli.error(preparations(stack));
 }
 

@@ -82,7 +82,8 @@ prometheus:
 
   for (const files of [[ownValues], [ownValues, first.out]]) {
     const again = await stack('values', prometheus(prometheusSpec), ...files);
-    assert.deepEqual([again.written, again.error], [first.written, '']);
+    assert.deepEqual(again.written, first.written);
+    assert.match(again.error, /^Before the upgrade, silence .*\n.* silence add .*\n$/);
   }
 });
 
