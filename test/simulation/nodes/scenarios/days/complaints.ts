@@ -12,6 +12,8 @@ const ofFailingReceiver = [
   'notification failed',
 ];
 const ofRefusals = ['series_refused', 'Samples were refused by a limit'];
+/** A group must be near its series limit for this long before that pages. */
+const nearLimitMs = 600 * secondMs;
 const codesOfAlerts: Readonly<Record<string, string>> = {
   TorchringNotificationsFailing: 'notifications_failing',
   TorchringSamplesRefused: 'series_refused',
@@ -77,8 +79,8 @@ export class Complaints {
     if (ofFailingReceiver.includes(kind)) return day.receiverOutages.some(({ fromMs }) => fromMs <= nowMs);
     const hasLimitedJob = day.jobs.some(({ seriesMax }) => seriesMax !== undefined);
     if (kind === 'rules_lack_data') return hasLimitedJob;
-    return (
-      ofRefusals.includes(kind) && (hasLimitedJob || day.jobs.some(({ neighbourSeries }) => neighbourSeries))
-    );
+    const reachesLimit = hasLimitedJob || day.jobs.some(({ neighbourSeries }) => neighbourSeries);
+    if (kind === 'TorchringSeriesLimitNear') return reachesLimit && nowMs >= nearLimitMs;
+    return ofRefusals.includes(kind) && reachesLimit;
   }
 }
