@@ -94,7 +94,9 @@ for (const [sources, threads] of [
 ] as const) {
   test(`with "${sources}", missing names are "no such host" and block ${threads} of the threads`, async (context) => {
     let blocked = 0;
-    const { find } = await begin(context, sources, () => new Promise(() => blocked++));
+    const system = (): Promise<never> => new Promise(() => blocked++);
+    // The server shares this process and reads 32 queries in a turn, so on a busy machine the last wait for seconds.
+    const { find } = await begin(context, sources, system, 'options timeout:30');
     const names = Array.from({ length: 40 }, (_, i) => `gone${i}.test`);
     assert.deepEqual(
       await Promise.all(names.map((name) => find(name).catch(requestErrorText))),
