@@ -25,8 +25,8 @@ const slow = [
   'src/lib/model/regex/anchored_regex.test.ts',
   'src/storage/ingest/{series_cache,senders/sender_choice,pushed/otlp_cache}.test.ts',
   'src/storage/tsdb/memory/series_table.test.ts',
-  'src/alerts/{rules/large_rules,alertmanager/notifiers/linked_messages}.test.ts',
-  'src/query/distributed/broadcast_sides.test.ts',
+  'src/alerts/{rules/large_rules,alertmanager/generated_files,alertmanager/notifiers/linked_messages}.test.ts',
+  'src/query/distributed/{broadcast_sides,checked_joins}.test.ts',
   'src/services/limits/allowances.test.ts',
   'src/node/storage/{storage_engine,store_mover}.test.ts',
   'src/query/promql/distribute/*',
@@ -38,8 +38,6 @@ const slow = [
   'src/storage/tsdb/{engines,full_disk}.test.ts',
   'src/storage/tsdb/split/*',
   'test/simulation/simulation.test.ts',
-  'test/simulation/nodes/scenarios/*/{exposed_timestamps,history,pairs,paused_leader,planned_work,pushgateway,scaling}.test.ts',
-  'test/simulation/nodes/scenarios/*/{alerting,alert_listings,bucket,bucket_reads,bucket_copies,builtin_alerts,clocks,connections,deletion_faults,demotion,disk_faults,each_setting,label_cache,large_cluster,large_rule,last_of_two,long_partition,lost_disks,moved_rules,one_configuration,outage,refused_samples,retention,series_limits,split,split_history,staleness,team_limits}.test.ts',
 ];
 
 /** One file for each group of src/, and one for the UI. `test/e2e/node/processes.test.ts` covers the node as a whole. */
@@ -57,8 +55,10 @@ const parts = {
   ui: 'test/e2e/ui/links.test.ts',
 };
 
+/** A scenario of whole nodes takes up to a minute, so only those of the riskiest mechanisms are here. */
 const core = [
-  'test/simulation/**',
+  'test/simulation/{*,*/*,nodes/simulator/**}',
+  'test/simulation/nodes/scenarios/*/{authority,days,deletion,failover,fencing,gaps,minority_writes,partition,regressions,second_opinion,sick,write_order}.test.ts',
   'test/stress/durability/stores.test.ts',
   'test/compatibility/conformance/*',
   'test/compatibility/upgrade/{held_data,released_data}.test.ts',

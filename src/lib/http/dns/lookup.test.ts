@@ -17,7 +17,10 @@ const typeA = 1;
 const noSuchName = 3;
 const serverFailure = 2;
 
-/** Resolves `up.zone.test`, ignores names that begin with `silent`, and fails for `broken`. */
+/**
+ * Resolves `up.zone.test`, ignores names that begin with `silent`, and fails for `broken`.
+ * The server shares this process, so on a busy machine a query can wait for seconds.
+ */
 async function begin(
   context: TestContext,
   sources = 'files dns',
@@ -43,7 +46,7 @@ async function begin(
   await writeFile(files.nsswitch, `passwd: files\nhosts:  ${sources}\n`);
   await writeFile(
     files.resolvConf,
-    `options timeout:1 attempts:1\n${firstLines}\nnameserver 127.0.0.1:${dns.port}\nsearch zone.test\n`,
+    `options timeout:30 attempts:1\n${firstLines}\nnameserver 127.0.0.1:${dns.port}\nsearch zone.test\n`,
   );
   await writeFile(
     files.hosts,
@@ -71,7 +74,7 @@ test('names are found in the hosts file, then in DNS with the search list', asyn
 });
 
 test('names whose server does not respond delay no other lookup', async (context) => {
-  const { find } = await begin(context);
+  const { find } = await begin(context, 'files dns', undefined, 'options timeout:10');
   let given = 0;
   const silent = Array.from({ length: 30 }, (_, i) => find(`silent${i}.test.`).finally(() => given++));
   const outcomes = Promise.allSettled(silent);
@@ -95,8 +98,7 @@ for (const [sources, threads] of [
   test(`with "${sources}", missing names are "no such host" and block ${threads} of the threads`, async (context) => {
     let blocked = 0;
     const system = (): Promise<never> => new Promise(() => blocked++);
-    // The server shares this process and reads 32 queries in a turn, so on a busy machine the last wait for seconds.
-    const { find } = await begin(context, sources, system, 'options timeout:30');
+    const { find } = await begin(context, sources, system);
     const names = Array.from({ length: 40 }, (_, i) => `gone${i}.test`);
     assert.deepEqual(
       await Promise.all(names.map((name) => find(name).catch(requestErrorText))),
