@@ -206,7 +206,7 @@ export class PeerTargets {
         if (digest === undefined) continue;
         const isOwn = digest === (await this.#paced(digestSteps(own)));
         const known = isOwn ? own : peers.values().find((list) => list.digest === digest)?.groups;
-        const groups = known ?? (await this.#fetch(node, key));
+        const groups = known ?? (await this.#fetch(node, key, () => own === section.own));
         if (groups === undefined) isDone = false;
         else {
           // The peer's list may have changed again.
@@ -218,9 +218,13 @@ export class PeerTargets {
     });
   }
 
-  async #fetch(node: string, key: string): Promise<Groups | undefined> {
-    const list = await this.#deps.lists.fetchFrom(node, key, () => !this.#isStopped).catch(() => undefined);
-    return (list as GroupMessage[] | undefined)?.map(compactGroup).map(targetGroup);
+  /** Gives up when `isWanted` turns false: after a change, this node's own list may be the peer's. */
+  async #fetch(node: string, key: string, isWanted: () => boolean): Promise<Groups | undefined> {
+    const goesOn = (): boolean => !this.#isStopped && isWanted();
+    const list = await this.#deps.lists.fetchFrom(node, key, goesOn).catch(() => undefined);
+    return (list as GroupMessage[] | undefined)?.map((group) =>
+      targetGroup(compactGroup({ ...group, source: `${node}:${group.source}` })),
+    );
   }
 
   /** Of a node that is down, only the targets stay that this node lacked. The others can then still be removed. */
@@ -230,7 +234,7 @@ export class PeerTargets {
       if (list === undefined || isUp === true) return;
       if (isUp === undefined) section.peers.delete(node);
       else {
-        const groups = await this.#paced(addedSteps(list.ownThen, [[node, list.groups]]));
+        const groups = await this.#paced(addedSteps(list.ownThen, [list.groups]));
         section.peers.set(node, { digest: undefined, groups, ownThen: [] });
       }
       await this.#merge(section);
@@ -250,7 +254,7 @@ export class PeerTargets {
     const added = await this.#paced(
       addedSteps(
         own,
-        others.map(([node, { groups }]) => [node, groups]),
+        others.map(([, { groups }]) => groups),
       ),
     );
     if (!section.isExchanged) added.push(unknownLists);

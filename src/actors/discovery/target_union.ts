@@ -1,7 +1,7 @@
 /** Compares and joins the lists of targets that nodes have read from files. Neither the order nor the files' paths matter. */
 import { filePathLabel, type TargetGroup } from '../../collect/discovery/index.ts';
 import { endsStep, type Steps } from '../../lib/base/index.ts';
-import { xxHash64 } from '../../lib/model/index.ts';
+import { type Labels, xxHash64 } from '../../lib/model/index.ts';
 
 type Groups = readonly TargetGroup[];
 
@@ -10,6 +10,8 @@ const ofGroups = new WeakMap<TargetGroup, bigint>();
 
 const labelsOf = ({ labels }: TargetGroup): string =>
   JSON.stringify(labels.flat.filter((_, at, all) => all[at - (at % 2)] !== filePathLabel));
+
+const keyOf = (group: TargetGroup, target: Labels): string => labelsOf(group) + JSON.stringify(target.flat);
 
 /** Undefined until `digestSteps` has run for the list. */
 export const knownDigest = (groups: Groups): string | undefined => ofLists.get(groups);
@@ -34,28 +36,51 @@ export function* digestSteps(groups: Groups): Steps<string> {
   return ofLists.getOrInsert(groups, BigInt.asUintN(64, sum).toString(16));
 }
 
-/** The targets of the other lists that `own` lacks, each once. A group's source gets the name of its list. */
-export function* addedSteps(
-  own: Groups,
-  others: readonly (readonly [string, Groups])[],
-): Steps<TargetGroup[]> {
+/**
+ * The targets of the other lists that `own` lacks. Nodes read a changed file at different moments, so a list usually
+ * differs from its former self. Only the groups that differ are searched, and a group that is added whole keeps its
+ * identity, so its targets are not placed again.
+ */
+export function* addedSteps(own: Groups, others: readonly Groups[]): Steps<TargetGroup[]> {
   const added: TargetGroup[] = [];
-  if (others.every(([, groups]) => groups === own || groups.length === 0)) return added;
-  const [seenGroups, seen] = [new Set<TargetGroup>(), new Set<string>()];
   let count = 0;
-  for (const [name, groups] of [[undefined, own] as const, ...others]) {
-    for (const group of groups) {
-      if (seenGroups.has(group)) continue;
-      seenGroups.add(group);
-      const [labels, targets] = [labelsOf(group), [] as TargetGroup['targets'][number][]];
+  for (const groups of new Set(others)) {
+    const all = own.concat(added);
+    const lacking = yield* without(groups, all);
+    if (lacking.length === 0) continue;
+    const seen = new Set<string>();
+    for (const group of yield* without(all, groups)) {
       for (const target of group.targets) {
-        const { size } = seen;
-        if (seen.add(labels + JSON.stringify(target.flat)).size > size) targets.push(target);
+        seen.add(keyOf(group, target));
         if (endsStep(count++)) yield;
       }
-      if (name !== undefined && targets.length > 0)
-        added.push({ ...group, source: `${name}:${group.source}`, targets });
+    }
+    for (const group of lacking) {
+      const targets: Labels[] = [];
+      for (const target of group.targets) {
+        if (seen.size === 0 || !seen.has(keyOf(group, target))) targets.push(target);
+        if (endsStep(count++)) yield;
+      }
+      if (targets.length === 0) continue;
+      added.push(targets.length < group.targets.length ? { ...group, targets } : group);
     }
   }
   return added;
+}
+
+/** The groups that equal none of `others`. */
+function* without(groups: Groups, others: Groups): Steps<TargetGroup[]> {
+  yield* digestSteps(groups);
+  yield* digestSteps(others);
+  const [known, rest] = [new Set<bigint | undefined>(), [] as TargetGroup[]];
+  let count = 0;
+  for (const group of others) {
+    known.add(ofGroups.get(group));
+    if (endsStep(count++)) yield;
+  }
+  for (const group of groups) {
+    if (!known.has(ofGroups.get(group))) rest.push(group);
+    if (endsStep(count++)) yield;
+  }
+  return rest;
 }
