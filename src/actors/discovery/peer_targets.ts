@@ -45,6 +45,8 @@ interface Section {
   own: Groups;
   /** Whether all nodes that are up have been asked for their lists. */
   isExchanged: boolean;
+  /** The own list has changed. The peers' lists probably have too, so it is merged with them after the next exchange. */
+  awaitsPeers: boolean;
   differsSinceMs: number | undefined;
 }
 
@@ -96,6 +98,7 @@ export class PeerTargets {
             peers: new Map(),
             own: [],
             isExchanged: false,
+            awaitsPeers: false,
             differsSinceMs: undefined,
           };
           this.#deps.lists.offer(key, () => groupMessages(section.own), signal);
@@ -146,8 +149,9 @@ export class PeerTargets {
     section.isExchanged ||= this.#deps.peers()?.size === 0;
     this.#sections.set(key, section);
     this.#told.clear();
-    if (section.peers.size === 0) section.publish(section.isExchanged ? own : [...own, unknownLists]);
-    else void this.#enqueue(() => this.#merge(section));
+    section.awaitsPeers = section.peers.size > 0;
+    if (section.awaitsPeers) this.#plan(exchangeDelayMs);
+    else section.publish(section.isExchanged ? own : [...own, unknownLists]);
     this.followMembers();
   }
 
@@ -175,7 +179,10 @@ export class PeerTargets {
   }
 
   async #exchange(): Promise<void> {
-    const [nodes, sections] = [this.#untold(), [...this.#sections.values()]];
+    const nodes = this.#untold();
+    const due = [...this.#sections.values()]
+      .filter(({ isExchanged, awaitsPeers }) => !isExchanged || awaitsPeers)
+      .map((section) => [section, section.own] as const);
     for (const node of nodes) this.#told.add(node);
     const own = nodes.length > 0 ? await this.#digests() : undefined;
     const exchanges = nodes.map(async (node) => {
@@ -185,8 +192,9 @@ export class PeerTargets {
     // An exchange that began earlier may still bring lists.
     this.#exchanging = Promise.all([this.#exchanging, ...exchanges]).then(() => undefined);
     await this.#exchanging;
-    for (const section of sections.filter(({ isExchanged }) => !isExchanged)) {
+    for (const [section, toldOwn] of due) {
       section.isExchanged = true;
+      if (section.own === toldOwn) section.awaitsPeers = false;
       void this.#enqueue(() => this.#merge(section));
     }
   }
@@ -210,8 +218,10 @@ export class PeerTargets {
         if (groups === undefined) isDone = false;
         else {
           // The peer's list may have changed again.
-          peers.set(node, { digest: await this.#paced(digestSteps(groups)), groups, ownThen: own });
-          await this.#merge(section);
+          const list = { digest: await this.#paced(digestSteps(groups)), groups, ownThen: own };
+          const isNew = list.digest !== peers.get(node)?.digest;
+          peers.set(node, list);
+          if (isNew && !section.awaitsPeers) await this.#merge(section);
         }
       }
       return isDone;
