@@ -214,7 +214,7 @@ export class PeerTargets {
         if (digest === undefined) continue;
         const isOwn = digest === (await this.#paced(digestSteps(own)));
         const known = isOwn ? own : peers.values().find((list) => list.digest === digest)?.groups;
-        const groups = known ?? (await this.#fetch(node, key, () => own === section.own));
+        const groups = known ?? (await this.#fetch(node, key, () => knownDigest(section.own) !== digest));
         if (groups === undefined) isDone = false;
         else {
           // The peer's list may have changed again.
@@ -228,7 +228,7 @@ export class PeerTargets {
     });
   }
 
-  /** Gives up when `isWanted` turns false: after a change, this node's own list may be the peer's. */
+  /** The fetch ends early if `isWanted` turns false, as when this node has read the same list from its own file. */
   async #fetch(node: string, key: string, isWanted: () => boolean): Promise<Groups | undefined> {
     const goesOn = (): boolean => !this.#isStopped && isWanted();
     const list = await this.#deps.lists.fetchFrom(node, key, goesOn).catch(() => undefined);
