@@ -32,12 +32,17 @@ function startNodes(clock: VirtualClock, silent: ReadonlySet<string>) {
     const targets = new PeerTargets({ nodeId, calls, clock, lists, directory: '/', peers: () => peers });
     const published: string[] = [];
     let read: Publish = () => undefined;
-    const file = { start: async (publish: Publish) => void (read = publish) };
+    const file = {
+      start: async (publish: Publish) => {
+        read = publish;
+      },
+    };
     const section = { mechanism: 'file', files: ['t.json'] };
     void targets
       .wrap(() => file)(section, {} as DiscoveryDeps)
       ?.start(
-        (groups) => published.push(groups.flatMap((group) => group.targets.map(({ flat }) => flat[1])).join('')),
+        (groups) =>
+          published.push(groups.flatMap((group) => group.targets.map(({ flat }) => flat[1])).join('')),
         new AbortController().signal,
       );
     const list = (names: string): void =>
