@@ -68,7 +68,12 @@ async function* trial(series: number, build: (site: Site) => Promise<System>): A
   const starting = Fleet.start(series, intervalMs, values, join(nodes.directory, 'pods.json'));
   const fleet = scope.adopt(await starting, (started) => started.close());
   const pages: string[] = [];
-  const pager = await startWebhook('127.0.0.1', ({ groupLabels }) => pages.push(groupLabels['job'] ?? ''));
+  const pager = await startWebhook('127.0.0.1', ({ groupLabels, alerts }) => {
+    const names = alerts.map(({ labels }) => labels['alertname']);
+    progress(`a page of ${names.join(', ')}`);
+    // The built-in alert repeats the status, which each step checks.
+    if (names.some((name) => name !== 'TorchringOverloaded')) pages.push(groupLabels['job'] ?? '');
+  });
   scope.defer(pager.close);
   const system = await build({ nodes, fleet, pagerUrl: pager.url, ...limits });
   scope.defer(async () => {

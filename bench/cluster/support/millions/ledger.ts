@@ -1,4 +1,5 @@
 /** Compares the scrapes that the pods served with their schedule, and with what a system stored. */
+import { progress } from '../../../figure.ts';
 import type { Fleet } from './fleet.ts';
 import { requestSeriesPerPod } from './pod_series.ts';
 import { request } from './queries.ts';
@@ -43,7 +44,11 @@ export async function lostScrapes(
   let lost = 0;
   for (const { labels, scrapesMs } of fleet.allPods) {
     const whole = Math.floor((stored.get(labels.instance) ?? 0) / requestSeriesPerPod);
-    lost += Math.max(0, scrapesMs.filter(isOwed).length - whole);
+    const owed = scrapesMs.filter(isOwed);
+    if (owed.length <= whole) continue;
+    lost += owed.length - whole;
+    const ages = owed.map((timeMs) => (toMs - timeMs) / 1000).join(', ');
+    progress(`${labels.instance} has ${whole} of the scrapes that it served ${ages} s before the end`);
   }
   return lost;
 }
