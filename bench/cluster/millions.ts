@@ -10,11 +10,11 @@ import { chosen, numberIn, variable } from '../peers/variables.ts';
 import { record } from './support/millions/chart.ts';
 import { Fleet } from './support/millions/fleet.ts';
 import { lostScrapes, missedScrapes } from './support/millions/ledger.ts';
-import { entryOf, inSync, type Run, type Step, steps } from './support/millions/steps.ts';
+import { entryOf, inSync, type Run, type Step, scrapedSince, steps } from './support/millions/steps.ts';
 import { type Site, type System, systems } from './support/millions/systems.ts';
 import { Watch } from './support/millions/watch.ts';
 
-/** A scrape is stored within this time after its pod has served it. */
+/** A node that is not overloaded stores a scrape within this time after its pod has served it. */
 const inFlightMs = 5_000;
 /** Three hours of more series do not fit into an hour's run on two cores. */
 const historySeriesMax = 5_000_000;
@@ -150,6 +150,12 @@ async function* audit(run: Run): AsyncGenerator<Figure> {
     };
   const unacknowledged =
     killedMs === undefined ? undefined : { fromMs: killedMs - inFlightMs, toMs: killedMs };
-  const lost = await lostScrapes(fleet, entryOf(run).url, { fromMs: scrapedFromMs, toMs }, unacknowledged);
+  const absent = (): Promise<number> =>
+    lostScrapes(fleet, entryOf(run).url, { fromMs: scrapedFromMs, toMs }, unacknowledged);
+  const unstored = await absent();
+  // The last step ends with a scrape, which an overloaded node may still be holding.
+  if (unstored > 0) await scrapedSince(run, Date.now());
+  const lost = unstored > 0 ? await absent() : 0;
+  yield { figure: 'scrapes stored late', value: unstored - lost, unit: '' };
   yield { figure: 'scrapes refused or lost', value: lost, unit: '', max: 0 };
 }

@@ -28,6 +28,7 @@ export function missedScrapes({ pods, allPods, intervalMs }: Fleet, period: Peri
 /**
  * Counts the scrapes of the period that are not stored, by the tenth of each pod's series that comes last in its body.
  * Scrapes in `unacknowledged` may be absent, because they were in flight when a process was killed.
+ * When a pod moves, both owners can make the same scrape, which counts once.
  */
 export async function lostScrapes(
   fleet: Fleet,
@@ -44,7 +45,9 @@ export async function lostScrapes(
   let lost = 0;
   for (const { labels, scrapesMs } of fleet.allPods) {
     const whole = Math.floor((stored.get(labels.instance) ?? 0) / requestSeriesPerPod);
-    const owed = scrapesMs.filter(isOwed);
+    const owed = scrapesMs
+      .filter(isOwed)
+      .filter((timeMs, i, all) => timeMs - (all[i - 1] ?? 0) > fleet.intervalMs / 10);
     if (owed.length <= whole) continue;
     lost += owed.length - whole;
     const ages = owed.map((timeMs) => (toMs - timeMs) / 1000).join(', ');

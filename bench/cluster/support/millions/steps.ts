@@ -60,7 +60,7 @@ async function waitFor(
   return (performance.now() - beganMs) / 1000;
 }
 
-const scrapedSince = (run: Run, sinceMs: number): Promise<number> =>
+export const scrapedSince = (run: Run, sinceMs: number): Promise<number> =>
   waitFor(run, 'every pod is scraped', () =>
     run.fleet.pods.every(({ scrapesMs }) => (scrapesMs.at(-1) ?? 0) > sinceMs),
   );
