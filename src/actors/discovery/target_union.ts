@@ -11,7 +11,7 @@ const ofGroups = new WeakMap<TargetGroup, bigint>();
 const labelsOf = ({ labels }: TargetGroup): string =>
   JSON.stringify(labels.flat.filter((_, at, all) => all[at - (at % 2)] !== filePathLabel));
 
-const keyOf = (group: TargetGroup, target: Labels): string => labelsOf(group) + JSON.stringify(target.flat);
+const keyOf = (groupLabels: string, target: Labels): string => groupLabels + JSON.stringify(target.flat);
 
 /** Undefined until `digestSteps` has run for the list. */
 export const knownDigest = (groups: Groups): string | undefined => ofLists.get(groups);
@@ -50,15 +50,17 @@ export function* addedSteps(own: Groups, others: readonly Groups[]): Steps<Targe
     if (lacking.length === 0) continue;
     const seen = new Set<string>();
     for (const group of yield* without(all, groups)) {
+      const labels = labelsOf(group);
       for (const target of group.targets) {
-        seen.add(keyOf(group, target));
+        seen.add(keyOf(labels, target));
         if (endsStep(count++)) yield;
       }
     }
     for (const group of lacking) {
+      const labels = seen.size > 0 ? labelsOf(group) : '';
       const targets: Labels[] = [];
       for (const target of group.targets) {
-        if (seen.size === 0 || !seen.has(keyOf(group, target))) targets.push(target);
+        if (seen.size === 0 || !seen.has(keyOf(labels, target))) targets.push(target);
         if (endsStep(count++)) yield;
       }
       if (targets.length === 0) continue;
