@@ -3,7 +3,7 @@
  * scrape in its replica of the shard, and makes up for it if it is not there.
  */
 
-import { nextScrapeMs, type Target } from '../../collect/scrape/index.ts';
+import { lateShareMax, nextScrapeMs, type Target } from '../../collect/scrape/index.ts';
 import { type Clock, delay } from '../../lib/base/index.ts';
 import { Matcher, metricNameLabel } from '../../lib/model/index.ts';
 import type { ShardStore } from '../../storage/tsdb/index.ts';
@@ -26,14 +26,12 @@ const arrivalMs = 1_000;
 /** All targets of a crashed node are overdue at once; their scrapes are spread over this time at most. */
 const spreadMs = 500;
 const historyIntervals = 10;
-/** A scrape within this share of the interval from a scheduled time counts as that scheduled scrape. */
-const nearShare = 0.1;
 
 /** Resolves with whether the target needs an extra scrape now. Call it when the target has moved to this node. */
 export async function isScrapeMissed(moved: MovedTarget, clock: Clock): Promise<boolean> {
   const { target, offsetMs, isFormerOwnerUp } = moved;
   const { intervalMs } = target;
-  const nearMs = intervalMs * nearShare;
+  const nearMs = intervalMs * lateShareMax;
   const dueMs = nextScrapeMs(clock.nowMs(), intervalMs, offsetMs) - intervalMs;
   const isDue = (last: StoredScrape | undefined): boolean => (last?.timestampMs ?? 0) < dueMs - nearMs;
   const read = (): Promise<StoredScrape | undefined> =>

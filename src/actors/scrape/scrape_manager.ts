@@ -20,7 +20,6 @@ import {
   type ScrapeMetrics,
   type Target,
   targetOffsetMs,
-  timestampToleranceMsDefault,
 } from '../../collect/scrape/index.ts';
 import type { Staleness, TargetWriter, WriterLease } from '../../collect/staleness/index.ts';
 import {
@@ -138,7 +137,7 @@ export class ScrapeManager {
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
   #sampleAgeMsMax = lagMaxMs;
-  #timestampToleranceMs = timestampToleranceMsDefault;
+  #timestampToleranceMs: number | undefined;
 
   constructor(view: ClusterView, hosted: HostedShards, router: Router, deps: ScrapeDeps) {
     this.#deps = deps;
@@ -167,7 +166,7 @@ export class ScrapeManager {
    */
   configure(settings: Omit<ScrapeSettings, 'storage'> & Partial<ScrapeSettings>): Promise<void> {
     this.#sampleAgeMsMax = Math.max(lagMaxMs, settings.storage?.outOfOrderWindowMs ?? 0);
-    const { configs, timestampToleranceMs = timestampToleranceMsDefault } = settings;
+    const { configs, timestampToleranceMs } = settings;
     // This comes from the flags, so it is the same in every call.
     this.#timestampToleranceMs = timestampToleranceMs;
     const done = this.#configuring.then(() => this.#configure(configs, settings.isPartial === true));
@@ -418,6 +417,7 @@ export class ScrapeManager {
       loop,
       offsetMs,
       sinceMs: clock.nowMs(),
+      hasArrived: Boolean(this.#formerOwners.get(shard())),
       status,
       refusal,
       timestampToleranceMs: this.#timestampToleranceMs,

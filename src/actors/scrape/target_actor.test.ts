@@ -36,7 +36,6 @@ function depsOf(
     offsetMs: 1_000,
     status: { health: 'unknown', lastError: '', lastScrapeMs: 0, lastDurationMs: 0 },
     refusal: '',
-    timestampToleranceMs: 2,
     ingest: async ({ series }) => {
       stored.push(String(series.at(0)?.get('__name__')));
       return emptyOutcome();
@@ -50,6 +49,7 @@ function depsOf(
 
 test('a scrape that is late within the configured tolerance gets its scheduled timestamp', async () => {
   for (const [timestampToleranceMs, lateMs] of [
+    [undefined, 0],
     [40, 0],
     [0, 40],
   ]) {
@@ -66,6 +66,39 @@ test('a scrape that is late within the configured tolerance gets its scheduled t
     kit.clock.advance(scheduledMs - kit.clock.nowMs() + 40);
     await kit.run(first.message);
     assert.deepEqual(stamps, [scheduledMs + (lateMs ?? 0)]);
+  }
+});
+
+test('a scrape that is a whole interval late takes the place of the next one', async () => {
+  const { scheduler, system } = testWorld();
+  const stamps: number[] = [];
+  const deps = depsOf(async (timestampMs) => {
+    stamps.push(timestampMs);
+    return { batch: new WriteBatchBuilder().finish(), counts: {}, timestampMs } as ScrapeResult;
+  });
+  const actor = system.spawn(targetProps(deps), 'target');
+  await scheduler.runFor((intervalMs + 1_000 - 1 - (scheduler.clock.nowMs() % intervalMs)) % intervalMs);
+  const dueMs = scheduler.clock.nowMs() + 1;
+  actor.tell({ type: 'scrape', scheduledMs: dueMs - intervalMs });
+  await scheduler.runFor(1.5 * intervalMs);
+  assert.deepEqual(stamps, [dueMs, dueMs + intervalMs]);
+});
+
+test('the first scrape after a move is not reported as refused, because the former owner may have made it', async () => {
+  for (const hasArrived of [true, false]) {
+    const { scheduler, system } = testWorld();
+    const batch = new WriteBatchBuilder().finish();
+    const result = { batch, counts: {}, exposedSamples: 1, zeros: [] as number[] };
+    const ingest = async () => ({ ...emptyOutcome(), verdicts: Uint8Array.of(SampleVerdict.conflict) });
+    const deps = depsOf(async (timestampMs) => ({ ...result, timestampMs }) as unknown as ScrapeResult, {
+      hasArrived,
+      ingest,
+    });
+    const reported: number[] = [];
+    deps.loop().noteRefused = ({ duplicates }) => void reported.push(duplicates);
+    system.spawn(targetProps(deps), 'target');
+    await scheduler.runFor(2 * intervalMs);
+    assert.deepEqual(reported, [Number(!hasArrived), 1]);
   }
 });
 

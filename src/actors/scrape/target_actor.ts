@@ -23,7 +23,7 @@ import { SampleVerdict } from '../../storage/tsdb/index.ts';
 
 export type TargetMessage =
   | { readonly type: 'scrape'; readonly scheduledMs: number }
-  | { readonly type: 'admitted'; readonly scheduledMs: number }
+  | { readonly type: 'admitted' }
   /** Passes through the job's run queue, whose delay admission follows. */
   | { readonly type: 'sent' }
   | { readonly type: 'scraped'; readonly result: ScrapeResult }
@@ -58,11 +58,13 @@ export interface TargetDeps {
    * that was due in between.
    */
   readonly sinceMs?: number;
+  /** The target came with its shard, so the former owner may make the first scrape too. */
+  readonly hasArrived?: boolean;
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
   readonly refusal: string;
-  /** How late a scrape may be and still get its scheduled timestamp. */
-  readonly timestampToleranceMs: number;
+  /** Lowers how late a scrape may be and still get its scheduled timestamp. */
+  readonly timestampToleranceMs?: number | undefined;
   readonly drain?: { readonly isDraining: boolean };
   /** The node is demoted, so another one scrapes the target, even if no shard table gets here to say so. */
   readonly isDemoted?: (() => boolean) | undefined;
@@ -110,9 +112,11 @@ class TargetBehavior implements Behavior<TargetMessage> {
   #stored: Promise<void> = Promise.resolve();
   /** Why a limit refused series of the last stored scrape. Shown until the next one is stored. */
   #limitError = '';
-  /** A scheduled scrape that waits for the end of the previous one, as in Prometheus. */
-  #deferredMs: number | undefined;
+  /** A scheduled scrape waits for the end of the previous one, as in Prometheus. */
+  #isDeferred = false;
   #isQueued = false;
+  /** The time of the scrape that the former owner may have made too. The store then refuses it, and nothing is lost. */
+  #sharedMs: number | undefined;
   /** The memory of the admitted scrape, until its batch is passed on. */
   #ticket: ScrapeTicket | undefined;
   #bodyBytes = 0;
@@ -139,19 +143,19 @@ class TargetBehavior implements Behavior<TargetMessage> {
         if (this.#deps.drain?.isDraining !== true) this.#schedule(context, message.scheduledMs);
         if (this.#isBehind) this.#noteMissing(message.scheduledMs, -0.5);
         if (this.#isQueued) this.#skip('the node is overloaded', context);
-        else if (this.#deps.status.isScraping) this.#deferredMs = message.scheduledMs;
-        else this.#scrape(message.scheduledMs, context);
+        else if (this.#deps.status.isScraping) this.#isDeferred = true;
+        else this.#scrape(context);
         break;
       case 'admitted':
         this.#isQueued = false;
-        this.#send(message.scheduledMs, context);
+        this.#send(context);
         break;
       case 'sent':
         this.#ticket?.sent();
         break;
       case 'catchUp':
         if (this.#isQueued || this.#deps.status.isScraping || this.#deps.status.lastScrapeMs > 0) break;
-        this.#scrape(Math.round(context.clock.nowMs()), context);
+        this.#scrape(context);
         break;
       case 'scraped':
         this.#scraped(message.result, context);
@@ -206,7 +210,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
     return drain?.isDraining === true || this.#life.isRetired || isDemoted?.() === true;
   }
 
-  #scrape(scheduledMs: number, context: ActorContext<TargetMessage>): void {
+  #scrape(context: ActorContext<TargetMessage>): void {
     if (this.#isOver) return;
     if (this.#unstoredSamples > unstoredSamplesMax && this.#unstoredScrapes > unstoredScrapesMax) {
       this.#skip('its earlier scrapes are not stored yet', context);
@@ -222,12 +226,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
       };
       context.pipe(
         admitted.then(keep),
-        () => ({ type: 'admitted', scheduledMs }),
+        () => ({ type: 'admitted' }),
         (error) => ({ type: 'failed', error }),
       );
     } else {
       this.#ticket = admitted;
-      this.#send(scheduledMs, context);
+      this.#send(context);
     }
   }
 
@@ -259,14 +263,14 @@ class TargetBehavior implements Behavior<TargetMessage> {
     this.#afterScrape(context);
   }
 
-  #send(scheduledMs: number, context: ActorContext<TargetMessage>): void {
-    const { loop, intervalMs, refusal, timestampToleranceMs } = this.#deps;
-    if (this.#isOver) {
+  #send(context: ActorContext<TargetMessage>): void {
+    const { loop, intervalMs, offsetMs, refusal, status, timestampToleranceMs } = this.#deps;
+    const timestampMs = scrapeTimestampMs(context.clock.nowMs(), intervalMs, offsetMs, timestampToleranceMs);
+    // A scrape that was a whole interval late has taken the place of this one.
+    if (this.#isOver || timestampMs === status.lastScrapeMs) {
       this.#ticket?.leave();
       return;
     }
-    const nowMs = context.clock.nowMs();
-    const timestampMs = scrapeTimestampMs(nowMs, scheduledMs, intervalMs, timestampToleranceMs);
     if (refusal !== '') {
       this.#scraped(loop().fail(timestampMs, refusal), context);
       return;
@@ -282,15 +286,16 @@ class TargetBehavior implements Behavior<TargetMessage> {
   }
 
   #afterScrape(context: ActorContext<TargetMessage>): void {
-    const deferredMs = this.#deferredMs;
-    this.#deferredMs = undefined;
+    const isDeferred = this.#isDeferred;
+    this.#isDeferred = false;
     if (this.#life.isRetired) context.stopSelf();
-    else if (deferredMs !== undefined) this.#scrape(deferredMs, context);
+    else if (isDeferred) this.#scrape(context);
   }
 
   #scraped(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
     this.#deps.status.isScraping = false;
-    const { status } = this.#deps;
+    const { status, hasArrived } = this.#deps;
+    if (hasArrived && status.lastScrapeMs === 0) this.#sharedMs = result.timestampMs;
     status.health = result.health;
     status.isShed = result.health === 'up' && Boolean(result.growth?.refused);
     status.lastError = result.lastError || this.#limitError;
@@ -352,7 +357,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
         : uncachedText(result);
     if (result.growth?.refused) this.#deps.admission.refused(result.bodyBytes);
     if (status.health === 'up') status.lastError = this.#limitError;
-    const refused = refusedSamples(result, outcome);
+    const isShared = result.timestampMs === this.#sharedMs;
+    const refused = refusedSamples(result, isShared ? { exemplarsOutOfOrder: 0 } : outcome);
     loop().noteRefused(refused);
     const target = loop().target.url;
     const warn = (samples: number, text: string): void => {

@@ -28,5 +28,5 @@ export {
   registerMetadataMetrics,
   type ScrapeMetrics,
 } from './metrics.ts';
-export { nextScrapeMs, scrapeTimestampMs, targetOffsetMs, timestampToleranceMsDefault } from './schedule.ts';
+export { lateShareMax, nextScrapeMs, scrapeTimestampMs, targetOffsetMs } from './schedule.ts';
 export * from './settings.ts';

@@ -3,8 +3,11 @@
  * a node's scrapes spread evenly and a target keeps its beat when it moves to another node; scrape times are
  * absolute multiples of the interval plus the offset, so timestamps are exactly an interval apart.
  */
-/** How far a scrape may be from its schedule and still have the schedule's timestamp, unless configured. */
-export const timestampToleranceMsDefault = 2;
+
+/** A scrape that is late by this share of the interval still counts as the scheduled one. */
+export const lateShareMax = 0.1;
+/** A timer can fire this early by the wall clock. */
+const earlyMsMax = 2;
 
 /**
  * Offsets are multiples of this, or of a tenth of a short interval. Scrapes that coincide share a turn of the event
@@ -31,15 +34,19 @@ export function nextScrapeMs(nowMs: number, intervalMs: number, offsetMs: number
 }
 
 /**
- * The timestamp of a scrape that was due at `scheduledMs` and starts at `nowMs`: the schedule's when they are
- * within `toleranceMs` or 1 % of the interval, whichever is less, otherwise the true one.
+ * The timestamp of a scrape that starts at `nowMs`: the last scheduled time if that is near, and otherwise the true time.
+ * Two nodes can make the same scrape, during a move or a partition. With timestamps a few milliseconds apart, both samples
+ * would be stored, and a counter that the target read in the other order would seem to be reset.
+ * The result never falls as `nowMs` grows, so it keeps the order of any two scrapes.
  */
 export function scrapeTimestampMs(
   nowMs: number,
-  scheduledMs: number,
   intervalMs: number,
-  toleranceMs: number = timestampToleranceMsDefault,
+  offsetMs: number,
+  toleranceMs: number = Number.POSITIVE_INFINITY,
 ): number {
-  const tolerance = Math.min(toleranceMs, intervalMs / 100);
-  return Math.abs(nowMs - scheduledMs) <= tolerance ? scheduledMs : Math.round(nowMs);
+  const lateMsMax = Math.min(toleranceMs, intervalMs * lateShareMax);
+  const scheduledMs =
+    nextScrapeMs(nowMs + Math.min(lateMsMax, earlyMsMax), intervalMs, offsetMs) - intervalMs;
+  return nowMs - scheduledMs <= lateMsMax ? scheduledMs : Math.round(nowMs);
 }

@@ -112,10 +112,16 @@ test('offsets spread evenly and scrape times are absolute', () => {
   assert.equal(nextScrapeMs(102_499, 10_000, 2_500), 102_500);
 });
 
-test('timestamps follow the schedule within the tolerance', () => {
-  assert.equal(scrapeTimestampMs(10_002, 10_000, 10_000), 10_000);
-  assert.equal(scrapeTimestampMs(10_003, 10_000, 10_000), 10_003);
-  assert.equal(scrapeTimestampMs(10_002, 10_000, 100), 10_002);
-  assert.equal(scrapeTimestampMs(10_050, 10_000, 10_000, 60), 10_000);
-  assert.equal(scrapeTimestampMs(10_001, 10_000, 10_000, 0), 10_001);
+test('timestamps follow the schedule within a tenth of the interval, or a lower tolerance', () => {
+  const stamps = (timesMs: number[], toleranceMs?: number): number[] =>
+    timesMs.map((nowMs) => scrapeTimestampMs(nowMs, 10_000, 500, toleranceMs));
+  assert.deepEqual(
+    stamps([10_497, 10_498, 10_503, 11_500, 11_501]),
+    [10_497, 10_500, 10_500, 10_500, 11_501],
+  );
+  assert.deepEqual(stamps([10_502, 10_503], 2), [10_500, 10_503]);
+  assert.deepEqual(stamps([10_499, 10_500, 10_501], 0), [10_499, 10_500, 10_501]);
+  assert.deepEqual(stamps([11_501], 5_000), [11_501]);
+  const all = stamps(Array.from({ length: 100_000 }, (_, i) => i * 0.3));
+  assert.ok(all.every((timeMs, i) => timeMs >= (all[i - 1] ?? 0)));
 });

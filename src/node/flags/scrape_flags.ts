@@ -12,16 +12,16 @@ export const scrapeFlags: FlagsOf<ScrapeFlags> = {
   scrapeAdjustTimestamps: {
     name: 'scrape.adjust-timestamps',
     group: 'Scraping',
-    help: 'Align scrape timestamps to the schedule, within the tolerance, to improve compression.',
+    help: 'Align scrape timestamps to the schedule, within the tolerance. A scrape that two nodes make is then stored once.',
     initial: true,
     parse: parseSwitch,
   },
   scrapeTimestampToleranceMs: {
     name: 'scrape.timestamp-tolerance',
     group: 'Scraping',
-    help: 'Maximum adjustment of a scrape timestamp; at most 1 % of the interval.',
+    help: 'Maximum adjustment of a scrape timestamp; at most a tenth of the interval.',
     value: 'duration',
-    initial: 2,
+    initial: 10_000,
     parse: parseDuration,
   },
 };
