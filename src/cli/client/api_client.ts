@@ -62,6 +62,7 @@ export function splitUrls(text: string): string[] {
 interface Response {
   readonly status: number;
   readonly body: Buffer;
+  readonly etag: string | undefined;
   /** Set if the node would accept the request with a signature. */
   readonly keyDirectory: string | undefined;
 }
@@ -181,6 +182,7 @@ export class ApiClient {
       return {
         status,
         body: body.bytes,
+        etag: received['etag']?.toString(),
         keyDirectory: isRefused ? received[keyDirectoryHeader]?.toString() : undefined,
       };
     } catch (error) {

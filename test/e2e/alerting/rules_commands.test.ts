@@ -4,6 +4,7 @@ import { mkdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { runCli } from '../../../src/cli/cli.ts';
+import { ApiClient, type NodeRequest } from '../../../src/cli/client/api_client.ts';
 import { TestNodes } from '../../harness/nodes.ts';
 
 const object = `apiVersion: monitoring.coreos.com/v1
@@ -58,6 +59,21 @@ test('loaded rules are listed, printed and deleted', async (context) => {
   assert.match(await run(1, 'rules', 'delete', ...group, ''), /no rule ""/);
   await run(2, 'rules', 'delete', ...group, '--position=1');
   for (const name of ['', '.']) assert.match(await run(1, 'rules', 'delete', 'prod/shop', name), /as a name/);
+  // Somebody else adds a rule after the command has read the group.
+  const { exchange } = ApiClient.prototype;
+  const added = nodes.file('added.yml', object.replace('up == 2}', 'up == 2}, {alert: New, expr: up == 3}'));
+  const spy = context.mock.method(
+    ApiClient.prototype,
+    'exchange',
+    async function (this: ApiClient, request: NodeRequest) {
+      spy.mock.restore();
+      const response = await exchange.call(this, request);
+      await run(0, 'rules', 'load', added);
+      return response;
+    },
+  );
+  assert.match(await run(1, 'rules', 'delete', 'prod/shop', 'other', 'Other'), /HTTP 412/);
+  await run(0, 'rules', 'delete', 'prod/shop', 'other', 'New');
   await run(0, 'rules', 'delete', ...group, 'Down', '--position=2');
   assert.match(await run(0, 'rules', 'delete', 'prod/shop', 'other', 'Other'), /^Deleted group "other"/);
   const [expected] = JSON.parse(stored)['prod/shop'];

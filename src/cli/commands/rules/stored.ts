@@ -31,26 +31,26 @@ function described({ namespace, group }: Selection): string {
   return `${group === undefined ? '' : `group "${group}" in `}namespace "${namespace}"`;
 }
 
-/** Resolves with the body. `verb` is for the message of a refusal. */
+/** `verb` is for the message of a refusal. */
 async function call(
   client: ApiClient,
   verb: string,
   selection: Selection,
   { method = 'GET', headers, ...rest }: Partial<Pick<NodeRequest, 'method' | 'headers' | 'body'>> = {},
-): Promise<string> {
+): Promise<{ text: string; etag: string | undefined }> {
   const { namespace, group } = selection;
   const names = [namespace, method === 'POST' ? undefined : group].filter((name) => name !== undefined);
   // In a URL these would name the parent, and so all of its groups.
   const relative = names.find((name) => /^\.{0,2}$/.test(name));
   if (relative !== undefined) throw new Error(`"${relative}" cannot be used as a name`);
-  const { status, body } = await client.exchange({
+  const { status, body, etag } = await client.exchange({
     ...rest,
     method,
     path: ['/prometheus/config/v1/rules', ...names.map(encodeURIComponent)].join('/'),
     headers: { ...headers, ...ownerHeaders(selection) },
     deadlineMs,
   });
-  if (status === 200 || status === 202) return String(body);
+  if (status === 200 || status === 202) return { text: String(body), etag };
   const advice = status === 404 && group !== undefined ? `. ${listedOnly}; see "torchring rules list"` : '';
   throw new Error(
     `Failed to ${verb} ${described(selection)}: ${String(body).trim()} (HTTP ${status})${advice}`,
@@ -64,7 +64,9 @@ export async function listRules(
   selection: Selection & { readonly json?: boolean | undefined },
   { out, error }: CliOutput,
 ): Promise<void> {
-  const namespaces: Record<string, Group[]> = JSON.parse(await call(client, 'list', selection, asJson));
+  const namespaces: Record<string, Group[]> = JSON.parse(
+    (await call(client, 'list', selection, asJson)).text,
+  );
   const rows = Object.entries(namespaces).flatMap(([namespace, groups]) =>
     groups.flatMap(({ name, rules }) =>
       rules.length === 0
@@ -85,7 +87,7 @@ export async function listRules(
 
 /** Prints a file that `rules load` accepts. It reuses the node's YAML, whose quoting suits Go's parsers too. */
 export async function getRules(client: ApiClient, selection: Selection, { out }: CliOutput): Promise<void> {
-  const text = await call(client, 'read', selection);
+  const { text } = await call(client, 'read', selection);
   if (text === '{}\n') throw new Error(`${described(selection)} has no groups. ${listedOnly}`);
   const groups =
     selection.group === undefined
@@ -100,17 +102,19 @@ export async function deleteRules(
   { out }: CliOutput,
 ): Promise<void> {
   const { rule, position } = selection;
-  const group: Group = JSON.parse(await call(client, 'read', selection, asJson));
+  const { text, etag } = await call(client, 'read', selection, asJson);
+  const group: Group = JSON.parse(text);
+  const ifUnchanged = etag === undefined ? {} : { 'if-match': etag };
   const doomed = rule === undefined ? undefined : indexOf(group, rule, position);
   const rules = group.rules.filter((_, at) => at !== doomed);
   if (rule === undefined || rules.length === 0) {
-    await call(client, 'delete', selection, { method: 'DELETE' });
+    await call(client, 'delete', selection, { method: 'DELETE', headers: ifUnchanged });
     out(`Deleted ${described(selection)}, with ${counted(group.rules.length, 'rule')}\n`);
     return;
   }
   await call(client, 'save', selection, {
     method: 'POST',
-    headers: { 'content-type': 'application/yaml' },
+    headers: { 'content-type': 'application/yaml', ...ifUnchanged },
     body: JSON.stringify({ ...group, rules }),
   });
   out(`Deleted rule "${rule}" from ${described(selection)}; ${counted(rules.length, 'rule')} left\n`);
