@@ -31,6 +31,7 @@ export class Replica {
   #hasCaughtUp = false;
   #isSampling = false;
   #wasStandIn = false;
+  #wasScraped = false;
   #tableVersion: number | undefined;
 
   constructor(deps: ReplicaDeps) {
@@ -94,11 +95,14 @@ export class Replica {
     if (this.#tableVersion !== cluster.shards.table()?.version) this.#sampler.markLeftoversAgain();
     this.#tableVersion = cluster.shards.table()?.version;
     try {
+      // When a scrape job stops, its series end, so even a stand-in writes at once.
+      const followsJob = this.#wasScraped;
+      this.#wasScraped = this.jobs.review();
       // A scrape job may label the groups differently, so none counts as continued.
-      if (this.jobs.review()) await this.#sampler.handOver([]);
+      if (this.#wasScraped) await this.#sampler.handOver([]);
       else if (cluster.raft.isLeader() || cluster.shards.standIn() === cluster.nodeId) {
         this.#wasStandIn = !cluster.raft.isLeader();
-        await this.#sampler.write(this.liveEntries());
+        await this.#sampler.write(this.liveEntries(), this.#wasStandIn && !followsJob);
       } else await this.#leaveToOtherNode();
       cluster.problems.clear(problemCode);
     } catch (error) {

@@ -61,6 +61,8 @@ export class Sampler {
   #seen: ReadonlySet<KeyedEntry> = new Set();
   /** The interval in which all groups were last written. */
   #writtenSlot: number | undefined;
+  /** The interval of the last call of `write`. */
+  #lastSlot: number | undefined;
   #writtenMs: number | undefined;
   #firstMs: number | undefined;
   #hasMarkedLeftovers = false;
@@ -72,6 +74,7 @@ export class Sampler {
   /** Call when another node becomes the writer. */
   reset(): void {
     this.#writtenSlot = undefined;
+    this.#lastSlot = undefined;
     this.#writtenMs = undefined;
     this.#seen = new Set();
     this.#ended.clear();
@@ -85,12 +88,20 @@ export class Sampler {
     this.#hasMarkedLeftovers = false;
   }
 
-  /** Writes the changed groups, and all groups once per interval or after a failure. */
-  async write(entries: readonly KeyedEntry[]): Promise<void> {
+  /**
+   * Writes the changed groups, and all groups once per interval or after a failure. A stand-in may repeat pushes that the leader
+   * has replaced. So both write all groups at the interval's start, where the leader's values win, and a stand-in never in between.
+   */
+  async write(entries: readonly KeyedEntry[], isStandIn: boolean): Promise<void> {
     const { clock, intervalMs } = this.#deps;
     const pace = newPace(clock);
-    const timeMs = Math.floor(clock.nowMs());
-    const slot = Math.floor(timeMs / intervalMs());
+    const nowMs = Math.floor(clock.nowMs());
+    const slot = Math.floor(nowMs / intervalMs());
+    const beginsSlot = slot > (this.#lastSlot ?? slot);
+    this.#lastSlot = slot;
+    if (isStandIn && !beginsSlot && this.#writtenMs === undefined) return;
+    const isAligned = beginsSlot || (isStandIn && slot !== this.#writtenSlot);
+    const timeMs = isAligned ? slot * intervalMs() : nowMs;
     const changed = await inSlices(this.#compare(entries), pace);
     const due = slot === this.#writtenSlot ? changed : entries;
     this.#writtenSlot = undefined;

@@ -43,7 +43,7 @@ async function run(cluster: VirtualCluster, end: (scene: Scene) => Promise<Virtu
     foreign.add(Labels.fromRecord({ __name__, job: 'foreign' }), Math.floor(cluster.world.clock.nowMs()), 1);
   await leader.ingest(foreign.finish());
   const change = async (): Promise<void> => {
-    await Promise.all([push('job/replaced', 'value 1\n'), gateway.delete('job/deleted')]);
+    await Promise.all([push('job/replaced', 'value 2\n'), gateway.delete('job/deleted')]);
   };
   const survivor = await end({ leader, gateway, change });
   await cluster.pause(10_000);
@@ -83,7 +83,7 @@ for (const how of ['stop', 'kill'] as const) {
   });
 }
 
-test('groups that the other side of a partition went on storing are marked when it has healed', () => {
+test('groups that the other side of a partition went on storing are marked when it has healed, and keep their newest values', () => {
   const cluster = new VirtualCluster({ ...shape, seed: 3, nodes: 3 });
   const end = async ({ leader, change }: Scene): Promise<VirtualNode> => {
     const other = cluster.nodes.find((node) => node !== leader) as VirtualNode;
@@ -96,6 +96,13 @@ test('groups that the other side of a partition went on storing are marked when 
     await cluster.pause(40_000);
     cluster.network.mend(id);
     await cluster.whole();
+    await cluster.pause(10_000);
+    const resets = await leader.query('max(resets(value[2m]))', Math.floor(cluster.world.clock.nowMs()));
+    assert.deepEqual(
+      resets?.map(({ values }) => values[0]?.[1]),
+      ['0'],
+      'no older push follows a newer one',
+    );
     return leader;
   };
   return cluster.world.runUntil(run(cluster, end));
