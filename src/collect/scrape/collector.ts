@@ -251,7 +251,7 @@ export class ScrapeCollector implements ExpositionSink {
       if (this.#isStart(series, numbers, timestampMs)) {
         batches.values[this.#addZero(place, numbers)] = 0;
       }
-      this.#cache.setNewestMs(series, timestampMs);
+      this.#noteNewest(series, numbers, timestampMs);
     }
     this.#cache.setHistogram(series, false);
     if (isExplicit && sighting === 'new') this.#noteUnconfirmed(entry);
@@ -296,7 +296,7 @@ export class ScrapeCollector implements ExpositionSink {
       const startTimeMs = numbers[SampleNumber.startTimeMs] as number;
       this.#batches.addHistogram(place, startTimeMs, zeroHistogram(histogram));
     }
-    if (this.#config.features.startTimeZeroSamples) this.#cache.setNewestMs(series, timestampMs);
+    if (this.#config.features.startTimeZeroSamples) this.#noteNewest(series, numbers, timestampMs);
     this.#cache.setHistogram(series, true);
     if (isExplicit && sighting === 'new') this.#noteUnconfirmed(entry);
     this.#batches.addHistogram(place, timestampMs, histogram);
@@ -331,6 +331,12 @@ export class ScrapeCollector implements ExpositionSink {
     if (!this.#config.features.startTimeZeroSamples || !(startTimeMs > 0)) return false;
     const isRecent = startTimeMs < timestampMs && startTimeMs >= timestampMs - startTimeAgeMsMax;
     return isRecent && startTimeMs > this.#cache.newestMs(series);
+  }
+
+  /** A scrape's timestamp is before its request, and a series can start in between. A later zero would count this sample twice. */
+  #noteNewest(series: number, numbers: Float64Array, timestampMs: number): void {
+    const startTimeMs = numbers[SampleNumber.startTimeMs] as number;
+    this.#cache.setNewestMs(series, Math.max(startTimeMs || 0, timestampMs));
   }
 
   #addZero(place: number, numbers: Float64Array): number {

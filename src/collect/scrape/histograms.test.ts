@@ -194,6 +194,12 @@ test('a counter that started after its last sample gets a zero at its start time
   assert.equal(samples(off).length, 2);
 });
 
+test('a series that starts between the timestamp of a scrape and its response gets no zero after that sample', async () => {
+  const loop = await loopOf([counterAt(5, 1200), counterAt(6, 1200)], startTimes);
+  assert.deepEqual(samples(await loop.scrape(1000)), ['c_total 5 @1000', `${nativeText} @1000`]);
+  assert.deepEqual(samples(await loop.scrape(2000)), ['c_total 6 @2000', `${nativeText} @2000`]);
+});
+
 test('with start times enabled, OpenMetrics _created lines give zero samples instead of series', async () => {
   const text =
     '# TYPE a counter\na_total{x="1"} 5\na_total{x="2"} 6\na_created{x="2"} 0.5\n' +
