@@ -3,7 +3,6 @@
  * Lower or remove an entry when you shorten its function. Never add or raise one: split the function instead.
  */
 export const longFunctions: Readonly<Record<string, number>> = {
-  'src/actors/scrape/scrape_manager.ts #start': 74,
   'src/alerts/rules/metrics.ts createRuleMetrics': 75,
   'src/cluster/control/commands.ts writeBody': 73,
   'src/collect/scrape/metrics.ts createScrapeMetrics': 85,

@@ -121,9 +121,14 @@ class World {
     };
   }
 
-  own(owner: string): void {
+  own(owner: string, changes: object = {}): void {
     const entries = Array.from({ length: shards }, () => singleEntry(owner, 1));
-    this.view.update({ self: 'a', table: { version: ++this.#version, shards: entries }, live: ['a', 'b'] });
+    this.view.update({
+      self: 'a',
+      table: { version: ++this.#version, shards: entries },
+      live: ['a', 'b'],
+      ...changes,
+    });
     this.manager.followTable();
   }
 
@@ -176,6 +181,22 @@ test('a target is scraped once per interval, always at the same place in it', as
   for (const [i, time] of times.entries()) assert.equal(time, (times[0] as number) + i * intervalMs);
   assert.equal(world.scrapes.length, 10);
   assert.equal(world.take().filter((line) => line === 'm 1').length, 10);
+});
+
+test('a late scrape gets its scheduled time, unless a member runs the last release', async () => {
+  for (const hasOlderMembers of [false, true]) {
+    const world = await new World().begin('t:1');
+    await world.run(intervalMs);
+    const dueMs = world.startMs + Number.parseInt(world.scrapes[0] ?? '', 10) + 2 * intervalMs;
+    world.own('b');
+    await world.run(dueMs + 200 - world.scheduler.clock.nowMs());
+    world.own('a', { live: ['a'], hasOlderMembers });
+    await world.run(1_000);
+    const sentMs = world.startMs + Number.parseInt(world.scrapes[1] ?? '', 10);
+    assert.ok(sentMs >= dueMs + 200);
+    const stamp = world.router.lines.findLast((line) => line.startsWith('m{'))?.split('@')[1];
+    assert.equal(Number(stamp), hasOlderMembers ? sentMs : dueMs);
+  }
 });
 
 test('a target that moves to another node leaves no staleness markers', async () => {

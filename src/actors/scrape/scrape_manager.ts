@@ -40,6 +40,7 @@ import { lagMaxMs } from '../../storage/tsdb/index.ts';
 import { sharedHostOf } from '../discovery/target_names.ts';
 import type { ScrapeSettings, TargetsSync, TargetsUpdate } from '../worker/messages.ts';
 import { AssignedTargets, type TargetKey, targetBytes } from './assigned_targets.ts';
+import { sharedToleranceMs } from './compat/tolerance_0_10.ts';
 import { type DetourReport, detourReport } from './detour_report.ts';
 import { isScrapeMissed } from './missed_scrape.ts';
 import { type FetchDeps, PeerFetches } from './peer_fetches.ts';
@@ -49,7 +50,7 @@ import type { ScrapeGaps } from './scrape_gaps.ts';
 import { ScrapePool } from './scrape_pool.ts';
 import { shedProblems } from './shed_problems.ts';
 import { skippedTargets } from './skipped_targets.ts';
-import { storeScrape } from './store_scrape.ts';
+import { type ScrapeSink, storeScrape } from './store_scrape.ts';
 import { type TargetMessage, type TargetStatus, targetProps } from './target_actor.ts';
 import { type ActiveTarget, listTargets } from './target_listing.ts';
 import { TargetRoute } from './target_route.ts';
@@ -137,7 +138,9 @@ export class ScrapeManager {
   #configuring: Promise<void> = Promise.resolve();
   #actorsStarted = 0;
   #sampleAgeMsMax = lagMaxMs;
-  #timestampToleranceMs: number | undefined;
+  #timestampToleranceMs = Number.POSITIVE_INFINITY;
+  readonly #toleranceMs = (): number =>
+    sharedToleranceMs(this.#timestampToleranceMs, this.#view.hasOlderMembers);
 
   constructor(view: ClusterView, hosted: HostedShards, router: Router, deps: ScrapeDeps) {
     this.#deps = deps;
@@ -166,7 +169,7 @@ export class ScrapeManager {
    */
   configure(settings: Omit<ScrapeSettings, 'storage'> & Partial<ScrapeSettings>): Promise<void> {
     this.#sampleAgeMsMax = Math.max(lagMaxMs, settings.storage?.outOfOrderWindowMs ?? 0);
-    const { configs, timestampToleranceMs } = settings;
+    const { configs, timestampToleranceMs = Number.POSITIVE_INFINITY } = settings;
     // This comes from the flags, so it is the same in every call.
     this.#timestampToleranceMs = timestampToleranceMs;
     const done = this.#configuring.then(() => this.#configure(configs, settings.isPartial === true));
@@ -401,14 +404,7 @@ export class ScrapeManager {
     const offsetMs = targetOffsetMs(target.labels.hash(), target.intervalMs, this.#seed);
     const isNew = staleness.hasAllTargets(config.jobName, shard()) && !this.#formerOwners.has(shard());
     const watchGaps = this.#deps.gaps?.watch({ describe, intervalMs: target.intervalMs, isNew, isLocal });
-    const sink = {
-      router: this.#router,
-      clock,
-      intervalMs: target.intervalMs,
-      epoch: this.#view.sampleEpoch(shard()),
-      hasMoved: () => running.hasMoved,
-      isStopping: () => this.#drain.isDraining,
-    };
+    const sink = this.#sinkOf(target, shard(), () => running.hasMoved);
     const props = targetProps({
       admission: pool.admission,
       drain: this.#drain,
@@ -417,10 +413,10 @@ export class ScrapeManager {
       loop,
       offsetMs,
       sinceMs: clock.nowMs(),
-      hasArrived: Boolean(this.#formerOwners.get(shard())),
+      hasFormerOwner: Boolean(this.#formerOwners.get(shard())),
       status,
       refusal,
-      timestampToleranceMs: this.#timestampToleranceMs,
+      timestampToleranceMs: this.#toleranceMs,
       ingest: (batch) => this.#drain.track(storeScrape(batch, sink, this.#view.deletions.last)),
       onStored: (timestampMs) => {
         watchGaps?.(timestampMs);
@@ -445,6 +441,17 @@ export class ScrapeManager {
     };
     pool.actors++;
     return running;
+  }
+
+  #sinkOf({ intervalMs }: Target, shard: number, hasMoved: () => boolean): ScrapeSink {
+    return {
+      router: this.#router,
+      clock: this.#deps.clock,
+      intervalMs,
+      epoch: this.#view.sampleEpoch(shard),
+      hasMoved,
+      isStopping: () => this.#drain.isDraining,
+    };
   }
 
   #writersOf({ status, shard }: RunningTarget, own: TargetWriter): TargetWriter[] {

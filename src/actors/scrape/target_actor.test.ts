@@ -58,7 +58,10 @@ test('a scrape that is late within the configured tolerance gets its scheduled t
       stamps.push(timestampMs);
       return new Promise(() => undefined);
     };
-    const deps = depsOf(scrape, timestampToleranceMs === undefined ? {} : { timestampToleranceMs });
+    const deps = depsOf(
+      scrape,
+      timestampToleranceMs === undefined ? {} : { timestampToleranceMs: () => timestampToleranceMs },
+    );
     const kit = new BehaviorTestKit<TargetMessage>(targetProps(deps).create());
     const [first] = await kit.start();
     assert.ok(first?.effect === 'timerStarted' && first.message.type === 'scrape');
@@ -85,20 +88,20 @@ test('a scrape that is a whole interval late takes the place of the next one', a
 });
 
 test('the first scrape after a move is not reported as refused, because the former owner may have made it', async () => {
-  for (const hasArrived of [true, false]) {
+  for (const hasFormerOwner of [true, false]) {
     const { scheduler, system } = testWorld();
     const batch = new WriteBatchBuilder().finish();
     const result = { batch, counts: {}, exposedSamples: 1, zeros: [] as number[] };
     const ingest = async () => ({ ...emptyOutcome(), verdicts: Uint8Array.of(SampleVerdict.conflict) });
     const deps = depsOf(async (timestampMs) => ({ ...result, timestampMs }) as unknown as ScrapeResult, {
-      hasArrived,
+      hasFormerOwner,
       ingest,
     });
     const reported: number[] = [];
     deps.loop().noteRefused = ({ duplicates }) => void reported.push(duplicates);
     system.spawn(targetProps(deps), 'target');
     await scheduler.runFor(2 * intervalMs);
-    assert.deepEqual(reported, [Number(!hasArrived), 1]);
+    assert.deepEqual(reported, [Number(!hasFormerOwner), 1]);
   }
 });
 

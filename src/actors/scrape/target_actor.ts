@@ -59,12 +59,12 @@ export interface TargetDeps {
    */
   readonly sinceMs?: number;
   /** The target came with its shard, so the former owner may make the first scrape too. */
-  readonly hasArrived?: boolean;
+  readonly hasFormerOwner?: boolean;
   readonly status: TargetStatus;
   /** Non-empty: every scrape fails for this reason without being tried. */
   readonly refusal: string;
   /** Lowers how late a scrape may be and still get its scheduled timestamp. */
-  readonly timestampToleranceMs?: number | undefined;
+  readonly timestampToleranceMs?: () => number;
   readonly drain?: { readonly isDraining: boolean };
   /** The node is demoted, so another one scrapes the target, even if no shard table gets here to say so. */
   readonly isDemoted?: (() => boolean) | undefined;
@@ -265,7 +265,12 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   #send(context: ActorContext<TargetMessage>): void {
     const { loop, intervalMs, offsetMs, refusal, status, timestampToleranceMs } = this.#deps;
-    const timestampMs = scrapeTimestampMs(context.clock.nowMs(), intervalMs, offsetMs, timestampToleranceMs);
+    const timestampMs = scrapeTimestampMs(
+      context.clock.nowMs(),
+      intervalMs,
+      offsetMs,
+      timestampToleranceMs?.(),
+    );
     // A scrape that was a whole interval late has taken the place of this one.
     if (this.#isOver || timestampMs === status.lastScrapeMs) {
       this.#ticket?.leave();
@@ -294,8 +299,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
 
   #scraped(result: ScrapeResult, context: ActorContext<TargetMessage>): void {
     this.#deps.status.isScraping = false;
-    const { status, hasArrived } = this.#deps;
-    if (hasArrived && status.lastScrapeMs === 0) this.#sharedMs = result.timestampMs;
+    const { status, hasFormerOwner } = this.#deps;
+    if (hasFormerOwner && status.lastScrapeMs === 0) this.#sharedMs = result.timestampMs;
     status.health = result.health;
     status.isShed = result.health === 'up' && Boolean(result.growth?.refused);
     status.lastError = result.lastError || this.#limitError;

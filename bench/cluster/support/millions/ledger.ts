@@ -47,7 +47,7 @@ export async function lostScrapes(
     const whole = Math.floor((stored.get(labels.instance) ?? 0) / requestSeriesPerPod);
     const owed = scrapesMs
       .filter(isOwed)
-      .filter((timeMs, i, all) => timeMs - (all[i - 1] ?? 0) > fleet.intervalMs / 10);
+      .filter((timeMs, i, all) => timeMs - (all[i - 1] ?? 0) > fleet.intervalMs / 4);
     if (owed.length <= whole) continue;
     lost += owed.length - whole;
     const ages = owed.map((timeMs) => (toMs - timeMs) / 1000).join(', ');

@@ -28,8 +28,8 @@ interface ScrapeDeletion {
 
 /** The label by which `scraped` is spread. */
 export const partLabel = 'part';
-/** How far a timestamp may be from the start of its scrape. */
-const offsetsMs = [-2, -1, 0, 1, 2];
+/** How far a timestamp may be from the start of its scrape, apart from the alignment of a late one. */
+const offMsMax = 2;
 
 interface Seen {
   /** The time of the first scrape. All others must follow at whole intervals. */
@@ -107,11 +107,16 @@ export class VirtualTargets {
     }
   }
 
-  mayBeDeleted({ instance, startMs }: ServedScrape): boolean {
+  /** A scrape that is late by up to a tenth of the interval has its scheduled time. */
+  #mayBeStamped({ startMs }: ServedScrape, fromMs: number, toMs: number): boolean {
+    const roundedMs = Math.round(startMs);
+    return roundedMs + offMsMax >= fromMs && roundedMs - this.intervalMs / 10 - offMsMax <= toMs;
+  }
+
+  mayBeDeleted(scrape: ServedScrape): boolean {
     return this.deletions.some(
       ({ instances, fromMs, toMs }) =>
-        instances.includes(`${instance}:80`) &&
-        offsetsMs.some((ms) => startMs + ms >= fromMs && startMs + ms <= toMs),
+        instances.includes(`${scrape.instance}:80`) && this.#mayBeStamped(scrape, fromMs, toMs),
     );
   }
 
@@ -182,18 +187,16 @@ export class VirtualTargets {
     return [...this.#seen.values()].filter(({ lastMs }) => lastMs >= sinceMs).length === this.count;
   }
 
-  /**
-   * The served scrapes for which the `scraped` series have no sample. Two nodes that scrape a target in the same
-   * millisecond produce one sample.
-   */
+  /** The served scrapes for which the `scraped` series have no sample. Two nodes that make the same scrape produce one. */
   unstored(stored: readonly Series[]): ServedScrape[] {
-    const samples = new Set(
-      stored.flatMap(({ metric, values }) =>
-        values.map(([seconds]) => `${metric['instance']} ${Math.round(seconds * 1000)}`),
-      ),
-    );
-    const isStored = ({ instance, startMs }: ServedScrape): boolean =>
-      offsetsMs.some((offMs) => samples.has(`${instance}:80 ${Math.round(startMs) + offMs}`));
+    const byInstance = Map.groupBy(stored, ({ metric }) => metric['instance']);
+    const isStored = (scrape: ServedScrape): boolean =>
+      (byInstance.get(`${scrape.instance}:80`) ?? []).some(({ values }) =>
+        values.some(([seconds]) => {
+          const timeMs = Math.round(seconds * 1000);
+          return this.#mayBeStamped(scrape, timeMs, timeMs);
+        }),
+      );
     return this.served.filter((scrape) => !isStored(scrape));
   }
 
