@@ -4,12 +4,11 @@ import type { Clock } from '../../../../src/lib/base/index.ts';
 /** How long the cluster may take to get over a fault. */
 const recoveryMs = 15_000;
 
+const quorumFaults = /^(?!join|drain|bucket|stallDisk|stallStores|stallWorker|crashWorker)/;
+
 /** The faults that can explain a message; the first matching entry counts. Planned moves and splits explain none. */
 const explanations: readonly (readonly [message: RegExp, fault: RegExp])[] = [
-  [
-    /has no quorum|checked without a quorum/,
-    /^(?!join|drain|bucket|stallDisk|stallStores|stallWorker|crashWorker)/,
-  ],
+  [/has no quorum|checked without a quorum/, quorumFaults],
   [/bucket(?! \(the replica is not in sync)|^results before/, /^bucket$/],
   [/disk damage/, /^(loseWalTail|loseTableBlock|flipBit|restoreCopy)$/],
   [/timed out|deadline/, /^(?!join|drain)/],
@@ -34,6 +33,10 @@ export class Causes {
   /** Whether such a fault has been in effect since then, on the monotonic clock. */
   has(kind: RegExp, sinceMs: number): boolean {
     return this.#faults.some(({ name, endedMs }) => endedMs >= sinceMs && kind.test(name));
+  }
+
+  mayCostQuorum(sinceMs: number): boolean {
+    return this.has(quorumFaults, sinceMs);
   }
 
   explains(message: string, beganMs: number): boolean {

@@ -236,7 +236,12 @@ const injure: Readonly<Record<Injury, Injure>> = {
     if (isWitness) return;
     await setMember(cluster, id, 'draining');
     await cluster.until(`${id} is drained`, () => isDrained(cluster.world.oneOf(cluster.nodes), id));
-    await injure.restart(cluster, node);
+    const beganMs = cluster.world.clock.monotonicMs();
+    await node.stop();
+    const absence = awhile(cluster).then(() => node.start());
+    // One of two voters resigns when it stops. If another fault prevents that, its peer has no quorum until it returns.
+    const isNeeded = cluster.nodes.length === 2 && cluster.causes.mayCostQuorum(beganMs);
+    await (isNeeded ? cluster.causes.during('restart', absence) : absence);
     await setMember(cluster, id, 'active');
   },
   /** A node reaches only one peer, which is not the leader, continues with it, and then loses its disk. */
