@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import type { DiscoveryDeps, Publish } from '../../collect/discovery/index.ts';
+import { delay } from '../../lib/base/index.ts';
 import { VirtualClock } from '../../lib/base/testing/virtual_clock.ts';
 import type { Calls } from '../../lib/calls/index.ts';
 import { Labels } from '../../lib/model/index.ts';
@@ -15,17 +16,22 @@ async function pass(clock: VirtualClock, durationMs: number): Promise<void> {
   }
 }
 
-/** Three nodes whose calls arrive at once, unless the receiver is in `silent`. */
-function startNodes(clock: VirtualClock, silent: ReadonlySet<string>) {
+/** Three nodes whose calls arrive at once, unless the receiver is in `silent`, or `onPage` delays a page of a list. */
+function startNodes(
+  clock: VirtualClock,
+  silent: ReadonlySet<string>,
+  onPage?: (to: string) => Promise<void>,
+) {
   const ids = ['a', 'b', 'c'];
   const handlers = new Map<string, (request: unknown) => unknown>();
   return ids.map((nodeId) => {
     const calls = {
       handle: ({ name }, handler) => void handlers.set(`${nodeId} ${name}`, handler as never),
-      node: async (to, { name, deadlineMs }, request) =>
-        silent.has(to)
-          ? new Promise((_, reject) => clock.after(deadlineMs, () => reject(new Error('deadline'))))
-          : handlers.get(`${to} ${name}`)?.(request),
+      node: async (to, { name, deadlineMs }, request) => {
+        if (name === 'peerList') await onPage?.(nodeId);
+        if (!silent.has(to)) return handlers.get(`${to} ${name}`)?.(request);
+        return new Promise((_, reject) => clock.after(deadlineMs, () => reject(new Error('deadline'))));
+      },
     } as Calls;
     const peers = new Map(ids.filter((id) => id !== nodeId).map((id) => [id, true]));
     const lists = new PeerLists({ calls, clock, random: undefined as never, peers: () => [] });
@@ -45,7 +51,7 @@ function startNodes(clock: VirtualClock, silent: ReadonlySet<string>) {
           published.push(groups.flatMap((group) => group.targets.map(({ flat }) => flat[1])).join('')),
         new AbortController().signal,
       );
-    const list = (names: string): void =>
+    const list = (names: Iterable<string>): void =>
       read(
         [...names].map((name) => ({
           source: name,
@@ -80,4 +86,21 @@ test('a node that does not respond delays a change only until the deadline of th
   nodes[0]?.list('pq');
   await pass(clock, 5_600);
   assert.equal(nodes[0]?.published.at(-1), 'pq');
+});
+
+test("a node stops fetching a peer's list once it has read the same list itself", async () => {
+  const clock = new VirtualClock();
+  const pages: string[] = [];
+  const nodes = startNodes(clock, new Set(), (to) => delay(clock, 1_000).then(() => void pages.push(to)));
+  for (const { list } of nodes) list('p');
+  await pass(clock, 2_000);
+  // Each of these fills a page.
+  const long = [...'qrstuv'].map((name) => name.repeat(2 ** 18));
+  nodes[0]?.list(long);
+  await pass(clock, 600);
+  nodes[1]?.list(long);
+  await pass(clock, 20_000);
+  const fetchedBy = (id: string): number => pages.filter((to) => to === id).length;
+  assert.ok(fetchedBy('b') < long.length && fetchedBy('c') >= long.length, pages.join());
+  assert.equal(nodes[1]?.published.at(-1), `${long.join('')}p`);
 });
