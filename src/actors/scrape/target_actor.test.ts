@@ -87,21 +87,25 @@ test('a scrape that is a whole interval late takes the place of the next one', a
   assert.deepEqual(stamps, [dueMs, dueMs + intervalMs]);
 });
 
-test('the first scrape after a move is not reported as refused, because the former owner may have made it', async () => {
+test("the first scrape after a move reports samples that are too old, but no conflict with the former owner's", async () => {
   for (const hasFormerOwner of [true, false]) {
     const { scheduler, system } = testWorld();
     const batch = new WriteBatchBuilder().finish();
-    const result = { batch, counts: {}, exposedSamples: 1, zeros: [] as number[] };
-    const ingest = async () => ({ ...emptyOutcome(), verdicts: Uint8Array.of(SampleVerdict.conflict) });
+    const result = { batch, counts: {}, exposedSamples: 2, zeros: [] as number[] };
+    const verdicts = Uint8Array.of(SampleVerdict.conflict, SampleVerdict.tooOld);
+    const ingest = async () => ({ ...emptyOutcome(), verdicts });
     const deps = depsOf(async (timestampMs) => ({ ...result, timestampMs }) as unknown as ScrapeResult, {
       hasFormerOwner,
       ingest,
     });
-    const reported: number[] = [];
-    deps.loop().noteRefused = ({ duplicates }) => void reported.push(duplicates);
+    const reported: number[][] = [];
+    deps.loop().noteRefused = ({ duplicates, outOfBounds }) => void reported.push([duplicates, outOfBounds]);
     system.spawn(targetProps(deps), 'target');
     await scheduler.runFor(2 * intervalMs);
-    assert.deepEqual(reported, [Number(!hasFormerOwner), 1]);
+    assert.deepEqual(reported, [
+      [Number(!hasFormerOwner), 1],
+      [1, 1],
+    ]);
   }
 });
 

@@ -103,6 +103,9 @@ const refusals: ReadonlySet<number | undefined> = new Set([
   ...[SampleVerdict.tooOld, SampleVerdict.tooFarInFuture],
 ]);
 
+/** These refusals lose nothing in a scrape that the former owner has made too. */
+const storedByFormerOwner = { outOfOrder: 0, duplicates: 0, exemplarsOutOfOrder: 0 };
+
 class TargetBehavior implements Behavior<TargetMessage> {
   readonly #deps: TargetDeps;
   readonly #life: TargetLife;
@@ -115,7 +118,7 @@ class TargetBehavior implements Behavior<TargetMessage> {
   /** A scheduled scrape waits for the end of the previous one, as in Prometheus. */
   #isDeferred = false;
   #isQueued = false;
-  /** The time of the scrape that the former owner may have made too. The store then refuses it, and nothing is lost. */
+  /** The time of the scrape that the former owner may have made too. */
   #sharedMs: number | undefined;
   /** The memory of the admitted scrape, until its batch is passed on. */
   #ticket: ScrapeTicket | undefined;
@@ -362,8 +365,8 @@ class TargetBehavior implements Behavior<TargetMessage> {
         : uncachedText(result);
     if (result.growth?.refused) this.#deps.admission.refused(result.bodyBytes);
     if (status.health === 'up') status.lastError = this.#limitError;
-    const isShared = result.timestampMs === this.#sharedMs;
-    const refused = refusedSamples(result, isShared ? { exemplarsOutOfOrder: 0 } : outcome);
+    const all = refusedSamples(result, outcome);
+    const refused = result.timestampMs === this.#sharedMs ? { ...all, ...storedByFormerOwner } : all;
     loop().noteRefused(refused);
     const target = loop().target.url;
     const warn = (samples: number, text: string): void => {
