@@ -45,12 +45,12 @@ export interface HistoryOptions {
   readonly isUnverified?: boolean | undefined;
   readonly start?: HistoryStart | undefined;
   /**
-   * Is called for each period, whose series it may read first, without external labels. The function that it returns gets
-   * them again, for each group of shards, and yields what is to be written. The columns of a series are valid until the next one is requested.
+   * Is called for each period, whose `up` series it may read first, without external labels. The function that it returns gets
+   * all series, for each group of shards, and yields what is to be written. The columns of a series are valid until the next one is requested.
    */
   readonly filterOf?: (
     period: TimeRange,
-    all: Iterable<SeriesColumns>,
+    ups: Iterable<SeriesColumns>,
   ) => Promise<(series: AsyncIterable<SeriesColumns>) => AsyncIterable<SeriesColumns>>;
   /** An existing directory, for files that have no name once they are open. */
   readonly temporaryDirectory: string;
@@ -122,8 +122,9 @@ export async function copyHistory(origin: HistoryOrigin, options: HistoryOptions
 const damageOf = ({ damage }: Findings): string[] =>
   [...damage].map(([where, reason]) => `${where}: ${reason}`);
 
-function* seriesOf(part: Part): Generator<SeriesColumns> {
-  for (let group = 0; group < groupCount; group++) yield* part.read(group);
+function* upsOf(part: Part): Generator<SeriesColumns> {
+  for (let group = 0; group < groupCount; group++)
+    for (const series of part.read(group, true)) if (series.labels.metricName === 'up') yield series;
 }
 
 async function copyParts(
@@ -162,7 +163,7 @@ async function copyParts(
       minMs: Math.max(findings.minMs, startMs),
       maxMs: Math.min(findings.maxMs, startMs + lengthMs - 1),
     };
-    const filter = await filterOf?.(period, seriesOf(part));
+    const filter = await filterOf?.(period, upsOf(part));
     for (let group = 0; group < groupCount; group++) {
       for await (const series of filter?.(paced(part, group)) ?? paced(part, group)) {
         state.samples += series.timestamps.length;

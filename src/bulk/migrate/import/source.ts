@@ -25,8 +25,8 @@ export interface Part {
   readonly samples: number;
   /** If present, makes the part readable until another is fetched. `onProgress` receives a description of how far it is. */
   readonly fetch?: (onProgress: (activity: string) => void) => Promise<Agreement | undefined>;
-  /** Can be called again. The columns are valid until the next series. */
-  read(group: number): Iterable<SeriesColumns>;
+  /** Can be called again. The columns are valid until the next series. With `isUpEnough`, it may leave out other metrics than `up`. */
+  read(group: number, isUpEnough?: boolean): Iterable<SeriesColumns>;
 }
 
 /** At `atMs`, a server listed series shortly after `oldestMs`. */

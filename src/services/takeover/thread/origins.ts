@@ -59,17 +59,15 @@ function withUps(writer: Writer, all: readonly Up[] = []) {
   };
 }
 
-/** `all` has the series of one period, in which `up` has the timestamps of each scrape. A pushed series has no origin. */
+/** `upSeries` are those of one period, and have the timestamps of each scrape. A pushed series has no origin. */
 export function originsIn(
-  all: Iterable<SeriesColumns>,
+  upSeries: Iterable<SeriesColumns>,
   settings: SeamSettings,
 ): (series: SeriesColumns) => Origin | undefined {
   const { families, scrapedJobs, listedFromMs, beganMs, takenOverMs, heldFromMs, covered } = settings;
   const idOf = ({ labels }: Up): string => targetId(labels.get('job'), labels.get('instance'));
   const upsById = Map.groupBy(
-    Iterator.from(all)
-      .filter(({ labels }) => labels.metricName === 'up')
-      .map(({ labels, timestamps }): Up => ({ labels, timestamps: timestamps.slice() })),
+    Iterator.from(upSeries).map(({ labels, timestamps }): Up => ({ labels, timestamps: timestamps.slice() })),
     idOf,
   );
   const byId = new Map(settings.writers.map((one) => [one.id, withUps(one, upsById.get(one.id))]));

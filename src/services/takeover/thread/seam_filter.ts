@@ -26,12 +26,12 @@ type Produced = SeriesColumns & { readonly origin: Origin };
 
 const nothingStored = (): Stored => ({ times: [], markers: [] });
 
-/** Returns the filter for one period, whose series are `all`. `onPushed` gets the live series that were pushed to Prometheus. */
+/** Returns the filter for one period, whose `up` series are `ups`. `onPushed` gets the live series that were pushed to Prometheus. */
 export async function seamFilter(
   cluster: Cluster,
   settings: SeamSettings & { readonly memoryShare: number; readonly onPushed: (labels: Labels) => void },
   range: Range,
-  all: Iterable<SeriesColumns>,
+  ups: Iterable<SeriesColumns>,
 ): Promise<(series: AsyncIterable<SeriesColumns>) => AsyncIterable<SeriesColumns>> {
   const { beganMs, covered, isVersion2, scrapedJobs, writers, memoryShare } = settings;
   // Most of the history is older than anything that the cluster has.
@@ -40,7 +40,7 @@ export async function seamFilter(
     const stored = await cluster.ranges(shard, { fromMs: range.minMs, toMs: range.maxMs });
     isWhole = stored.every(({ fromMs, toMs }) => fromMs > range.maxMs || toMs < range.minMs);
   }
-  const originOf = isWhole ? undefined : originsIn(all, settings);
+  const originOf = isWhole ? undefined : originsIn(ups, settings);
   const recorded = new Set(writers.map(({ rule }) => rule?.metric));
   return async function* (group) {
     let [batch, samples, names] = [[] as Produced[], 0, new Set<string>()];

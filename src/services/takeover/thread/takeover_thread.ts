@@ -68,7 +68,7 @@ const tasks: Tasks = {
       selectors: selectors ?? [],
       isUnverified: verification === undefined,
       start: verification?.start,
-      filterOf: (period, all) => seamFilter(cluster, { ...seam, memoryShare, onPushed }, period, all),
+      filterOf: (period, ups) => seamFilter(cluster, { ...seam, memoryShare, onPushed }, period, ups),
       memoryShare,
       temporaryDirectory: settings.temporaryDirectory,
       signal: new AbortController().signal,

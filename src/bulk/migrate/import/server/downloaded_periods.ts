@@ -62,9 +62,9 @@ export class DownloadedPeriods {
     return agreement;
   }
 
-  *read(range: TimeRange, group: number): Generator<SeriesColumns> {
+  *read(range: TimeRange, group: number, isUpEnough = false): Generator<SeriesColumns> {
     try {
-      for (const all of (this.#downloads.get(range) as Download).series.read(group)) {
+      for (const all of (this.#downloads.get(range) as Download).series.read(group, isUpEnough)) {
         const series = seriesWithin(all, range.minMs, range.maxMs);
         if (series.timestamps.length > 0) yield series;
       }

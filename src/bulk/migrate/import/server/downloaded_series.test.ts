@@ -33,3 +33,18 @@ test('overlapping pieces in any order come back as whole series, also beyond the
   assertSameSamples(actual, expected);
   assert.equal(count, all.length);
 });
+
+test('`up` can be read without the other metrics, and is still among all series', (context) => {
+  const downloaded = new DownloadedSeries(testScope(), 4096, temporaryDirectory(context));
+  context.after(() => downloaded.close());
+  for (const name of ['a', 'up', 'z']) {
+    const labels = Labels.fromRecord({ __name__: name, instance: 'one' });
+    downloaded.columns({ labels, timestamps: Float64Array.of(1e12), values: Float64Array.of(1) });
+  }
+  const names = (isUpEnough: boolean): string[] =>
+    Array.from({ length: groupCount }, (_, group) => [...downloaded.read(group, isUpEnough)])
+      .flat()
+      .map(({ labels }) => labels.metricName);
+  assert.deepEqual(names(true), ['up']);
+  assert.deepEqual(names(false).sort(), ['a', 'up', 'z']);
+});

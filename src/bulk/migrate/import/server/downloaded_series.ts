@@ -11,6 +11,7 @@ const histogramWeight = 30;
 /**
  * The sorter has to write a partition a second time if it exceeds the memory budget. So each group has a sequence of partitions.
  * All series of a metric use the same position in it, and new metrics take the next position once a partition is half full.
+ * The first position has only `up`, which a takeover reads before the rest.
  */
 export class DownloadedSeries implements SeriesSink {
   /** How many the source has sent, by metric name. */
@@ -19,8 +20,8 @@ export class DownloadedSeries implements SeriesSink {
   readonly #sorter: SeriesSorter;
   readonly #budgetBytes: number;
   /** By metric name. */
-  readonly #positions = new Map<string, number>();
-  #lastPosition = 0;
+  readonly #positions = new Map([['up', 0]]);
+  #lastPosition = 1;
 
   constructor(scope: Scope, budgetBytes: number, temporaryDirectory: string | undefined) {
     this.#scope = scope;
@@ -44,8 +45,8 @@ export class DownloadedSeries implements SeriesSink {
   }
 
   /** Each series of the group once. The columns are valid until the next series. Throws DamageError for an invalid chunk. */
-  *read(group: number): Generator<SeriesColumns> {
-    for (let position = 0; position <= this.#lastPosition; position++)
+  *read(group: number, isUpEnough = false): Generator<SeriesColumns> {
+    for (let position = 0; position <= (isUpEnough ? 0 : this.#lastPosition); position++)
       yield* this.#sorter.read(position * groupCount + group);
   }
 

@@ -82,7 +82,7 @@ export async function openServer(
         periods.fetch(own, plan[i + 1]?.range, (share) =>
           onProgress(`downloaded ${Math.floor(100 * share)}% of ${period.name}`),
         ),
-      read: (group) => periods.read(own, group),
+      read: (group, isUpEnough) => periods.read(own, group, isUpEnough),
     }),
   );
   const description = `${server.url}, by ${protocol.name}`;
