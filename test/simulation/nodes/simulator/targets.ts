@@ -48,6 +48,10 @@ interface Deps {
   readonly fault: (text: string) => void;
 }
 
+function commonest(values: readonly number[]): number | undefined {
+  return [...Map.groupBy(values, (value) => value).values()].sort((a, b) => b.length - a.length)[0]?.[0];
+}
+
 export class VirtualTargets {
   readonly count: number;
   /**
@@ -190,14 +194,20 @@ export class VirtualTargets {
   /** The served scrapes for which the `scraped` series have no sample. Two nodes that make the same scrape produce one. */
   unstored(stored: readonly Series[]): ServedScrape[] {
     const byInstance = Map.groupBy(stored, ({ metric }) => metric['instance']);
-    const isStored = (scrape: ServedScrape): boolean =>
-      (byInstance.get(`${scrape.instance}:80`) ?? []).some(({ values }) =>
-        values.some(([seconds]) => {
-          const timeMs = Math.round(seconds * 1000);
-          return this.#mayBeStamped(scrape, timeMs, timeMs);
-        }),
+    const samples = new Map(
+      byInstance.entries().map(([instance, series]) => {
+        const timesMs = series.flatMap(({ values }) => values.map(([seconds]) => Math.round(seconds * 1000)));
+        return [instance, { timesMs, offsetMs: commonest(timesMs.map((ms) => ms % this.intervalMs)) }];
+      }),
+    );
+    return this.served.filter((scrape) => {
+      const { timesMs = [], offsetMs } = samples.get(`${scrape.instance}:80`) ?? {};
+      return !timesMs.some((ms) =>
+        ms % this.intervalMs === offsetMs
+          ? this.#mayBeStamped(scrape, ms, ms)
+          : Math.abs(ms - Math.round(scrape.startMs)) <= offMsMax,
       );
-    return this.served.filter((scrape) => !isStored(scrape));
+    });
   }
 
   /** No target is ever removed, so no series may have a staleness marker. */
