@@ -90,7 +90,7 @@ export class Sampler {
 
   /**
    * Writes the changed groups, and all groups once per interval or after a failure. A stand-in may repeat pushes that the leader
-   * has replaced. So both write all groups at the interval's start, where the leader's values win, and a stand-in never in between.
+   * has replaced. So both write all groups at the interval's start, where the leader's values win, and a stand-in begins only there.
    */
   async write(entries: readonly KeyedEntry[], isStandIn: boolean): Promise<void> {
     const { clock, intervalMs } = this.#deps;
