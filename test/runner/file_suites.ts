@@ -26,7 +26,7 @@ const slow = [
   'src/storage/ingest/{series_cache,senders/sender_choice,pushed/otlp_cache}.test.ts',
   'src/storage/tsdb/memory/series_table.test.ts',
   'src/alerts/{rules/large_rules,alertmanager/generated_files,alertmanager/notifiers/linked_messages}.test.ts',
-  'src/query/distributed/{broadcast_sides,checked_joins}.test.ts',
+  'src/query/distributed/{broadcast_sides,checked_joins,coordinator}.test.ts',
   'src/services/limits/allowances.test.ts',
   'src/node/storage/{storage_engine,store_mover}.test.ts',
   'src/query/promql/distribute/*',
