@@ -30,6 +30,8 @@ import { knownWriters, noteWriters } from './writers.ts';
 const fullPauseMs = 60_000;
 const fullPauseFactor = 10;
 const quickOverlapMs = 60_000;
+/** Prometheus may go on scraping a target for this long after the cluster has dropped it. Reads of all series overlap by more. */
+const reloadLagMs = 60_000;
 /** If more metrics of scraped jobs reach only Prometheus, their jobs are read whole. */
 const metricsMax = 500;
 
@@ -204,6 +206,7 @@ export class Follower {
     const seam = {
       ...seamSettings(this.#state, knownWriters(cluster.raft), clock.nowMs()),
       families: this.#families,
+      decidedUntilMs: range.minMs + reloadLagMs,
     };
     const { beganMs } = this.#state;
     const result = await this.#threads[thread].run('copy', {

@@ -18,7 +18,7 @@ export interface Writer {
   readonly rule?: { readonly metric: string; readonly intervalMs: number; readonly phaseMs: number };
 }
 
-export interface SeamSettings extends Pick<Origin, 'beganMs' | 'heldFromMs'> {
+export interface SeamSettings extends Pick<Origin, 'beganMs' | 'heldFromMs' | 'decidedUntilMs'> {
   readonly takenOverMs: number;
   readonly writers: readonly Writer[];
   /** The metric families of Prometheus' targets, if they are known. Some have timestamps of their own. */
@@ -80,7 +80,8 @@ export function originsIn(
   for (const { jobs = [], isRead, ups } of byId.values())
     for (const job of isRead === false ? [null] : jobs) byJob.getOrInsert(job, []).push(...ups);
   const results = { ownFromMs: takenOverMs, heldFromMs, covered: covered?.results };
-  const scrapes = { ownFromMs: 0, heldFromMs, covered: covered?.scrapes };
+  const { decidedUntilMs } = settings;
+  const scrapes = { ownFromMs: 0, heldFromMs, covered: covered?.scrapes, decidedUntilMs };
 
   return (series) => {
     const [{ timestamps: times }, name, job] = [series, series.labels.metricName, series.labels.get('job')];

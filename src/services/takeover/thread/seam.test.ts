@@ -116,6 +116,35 @@ test('a target that both systems have dropped gains no scrape, wherever a read b
   }
 });
 
+test('a target that Prometheus drops later than the cluster gains no scrape, wherever a repeated read begins', () => {
+  for (const ours of [
+    [101_000, 103_000],
+    [...every(5_000, 101_000, 121_000), 123_000],
+  ]) {
+    const markers = ours.slice(-1);
+    for (const lagMs of [1_000, 11_000, 41_000]) {
+      const lastMs = (markers[0] as number) + lagMs;
+      const theirs = every(5_000, 4_000, lastMs + 5_000);
+      const given = { beganMs: 90_000, takenOverMs: 200_000, staleMs: lastMs + 5_000, markers };
+      for (let minMs = 100_000; minMs < 180_000; minMs += 500) {
+        const range = { minMs, maxMs: minMs + 300_000 };
+        const added = imported(theirs, ours, { ...given, range, decidedUntilMs: minMs + 60_000 });
+        assert.deepEqual(added, [], `${lagMs} ms later, from ${minMs}`);
+      }
+    }
+  }
+});
+
+test('a target that only Prometheus scrapes continues after an imported marker', () => {
+  const theirs = every(30_000, 120_000, 240_000);
+  const given = { beganMs: 0, markers: [90_000], range: { minMs: 100_000, maxMs: 400_000 } };
+  assert.deepEqual(imported(theirs, [60_000, 90_000], given), theirs);
+  assert.deepEqual(
+    imported(theirs, [60_000, 90_000], { ...given, decidedUntilMs: 160_000 }),
+    theirs.slice(2),
+  );
+});
+
 test('the samples of a target that the cluster lacks end at the takeover, with a marker once they are old', () => {
   const theirs = every(30_000, 0, 150_000);
   assert.deepEqual(imported(theirs, [], { takenOverMs: 50_000 }), [0, 30_000, -60_000]);

@@ -13,6 +13,8 @@ export interface Origin {
   readonly ownFromMs: number;
   readonly heldFromMs: number;
   readonly covered: Range | undefined;
+  /** A read of all series that begins earlier decides on the samples before this time too, and sees more of their past. */
+  readonly decidedUntilMs?: number | undefined;
 }
 
 /** The cluster's timestamps of a series, and those among them of staleness markers. */
@@ -36,6 +38,9 @@ export function choose(series: SeriesColumns, inCluster: Stored, origin: Origin,
   // A marker ends samples that the cluster has produced before the range.
   const hasEnded = range.minMs >= origin.beganMs && inCluster.markers.includes(own[0] ?? Number.NaN);
   const firstMs = hasEnded ? range.minMs : nextOf(own, origin.beganMs);
+  // A marker before the range may be the cluster's or an imported one. Only a read that begins earlier can tell.
+  const mayHaveEnded = inCluster.markers.some((ms) => ms >= origin.beganMs && ms < range.minMs);
+  const fromMs = mayHaveEnded ? (origin.decidedUntilMs ?? 0) : 0;
   const heldFromMs = firstMs < Infinity ? Infinity : Math.max(origin.heldFromMs, origin.ownFromMs);
   const endMs = Math.min(firstMs, origin.endMs);
   // The cluster may have run before this takeover. Each of its samples then stands for Prometheus' next one.
@@ -52,7 +57,7 @@ export function choose(series: SeriesColumns, inCluster: Stored, origin: Origin,
   for (const [i, ms] of times.entries()) {
     const isPushed =
       !origin.isProduced(ms) && !(isStaleAt(series, i) && origin.isProduced(times[i - 1] ?? 0));
-    if (has(stored, ms) || (!isPushed && isWithin(ms, origin.covered))) continue;
+    if (has(stored, ms) || (!isPushed && (ms < fromMs || isWithin(ms, origin.covered)))) continue;
     const isDouble = followsOwn(i) || (i === 0 && isFirstDouble);
     if (isPushed || (ms < Math.min(endMs, heldFromMs) && !isDouble)) picks.push(i);
     else if (i === end && lingers && times.some((_, j) => j >= end && isOver(j))) marker = picks.push(i) - 1;
