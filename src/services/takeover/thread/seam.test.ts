@@ -117,13 +117,11 @@ test('a target that both systems have dropped gains no scrape, wherever a read b
 });
 
 test('a target that Prometheus drops later than the cluster gains no scrape, wherever a repeated read begins', () => {
-  for (const ours of [
-    [101_000, 103_000],
-    [...every(5_000, 101_000, 121_000), 123_000],
-  ]) {
-    const markers = ours.slice(-1);
+  // A series with timestamps of its own gets no marker.
+  for (const markers of [[123_000], []]) {
+    const ours = [...every(5_000, 101_000, 121_000), ...markers];
     for (const lagMs of [1_000, 11_000, 41_000]) {
-      const lastMs = (markers[0] as number) + lagMs;
+      const lastMs = 123_000 + lagMs;
       const theirs = every(5_000, 4_000, lastMs + 5_000);
       const given = { beganMs: 90_000, takenOverMs: 200_000, staleMs: lastMs + 5_000, markers };
       for (let minMs = 100_000; minMs < 180_000; minMs += 500) {
@@ -131,6 +129,17 @@ test('a target that Prometheus drops later than the cluster gains no scrape, whe
         const added = imported(theirs, ours, { ...given, range, decidedUntilMs: minMs + 60_000 });
         assert.deepEqual(added, [], `${lagMs} ms later, from ${minMs}`);
       }
+    }
+  }
+});
+
+test('a marker that Prometheus writes right after a scrape, as at a reload, adds nothing wherever a read begins', () => {
+  const [ours, staleMs] = [every(5_000, 100_700, 300_000), 174_785];
+  for (const lastMs of [175_000, 300_000]) {
+    const theirs = [...every(5_000, 4_769, lastMs), staleMs];
+    for (let minMs = 169_000; minMs < 176_000; minMs += 10) {
+      const range = { minMs, maxMs: minMs + 63_000 };
+      assert.deepEqual(imported(theirs, ours, { beganMs: 90_000, staleMs, range }), [], `from ${minMs}`);
     }
   }
 });

@@ -38,15 +38,18 @@ export function choose(series: SeriesColumns, inCluster: Stored, origin: Origin,
   // A marker ends samples that the cluster has produced before the range.
   const hasEnded = range.minMs >= origin.beganMs && inCluster.markers.includes(own[0] ?? Number.NaN);
   const firstMs = hasEnded ? range.minMs : nextOf(own, origin.beganMs);
-  // A marker before the range may be the cluster's or an imported one. Only a read that begins earlier can tell.
-  const mayHaveEnded = inCluster.markers.some((ms) => ms >= origin.beganMs && ms < range.minMs);
-  const fromMs = mayHaveEnded ? (origin.decidedUntilMs ?? 0) : 0;
+  // The cluster may have produced and ended the series before the range. Only a read that begins earlier can tell.
+  const fromMs = range.minMs > origin.beganMs ? (origin.decidedUntilMs ?? 0) : 0;
   const heldFromMs = firstMs < Infinity ? Infinity : Math.max(origin.heldFromMs, origin.ownFromMs);
   const endMs = Math.min(firstMs, origin.endMs);
   // The cluster may have run before this takeover. Each of its samples then stands for Prometheus' next one.
   const followsOwn = (i: number): boolean => nextOf(own, times[i - 1] ?? 0) < (times[i] as number);
-  // The cluster's sample before Prometheus' first may lie outside the range.
-  const isShared = times.length > 1 ? followsOwn(1) : own.length > 0 || range.maxMs - range.minMs < overlapMs;
+  // The cluster's sample before Prometheus' first may lie outside the range. A marker can follow a scrape at once.
+  const second = times.findIndex((_, i) => i > 0 && !isStaleAt(series, i));
+  const isShared =
+    second > 0
+      ? nextOf(own, times[0] as number) < (times[second] as number)
+      : own.length > 0 || (times.length === 1 && range.maxMs - range.minMs < overlapMs);
   const isFirstDouble = isShared && nextOf(stored, 0) < range.minMs && range.minMs >= origin.ownFromMs;
   // Without a marker, a series that only Prometheus produces would linger for the lookback.
   const end = lowerBound(times, 0, times.length, endMs);
@@ -58,7 +61,7 @@ export function choose(series: SeriesColumns, inCluster: Stored, origin: Origin,
     const isPushed =
       !origin.isProduced(ms) && !(isStaleAt(series, i) && origin.isProduced(times[i - 1] ?? 0));
     if (has(stored, ms) || (!isPushed && (ms < fromMs || isWithin(ms, origin.covered)))) continue;
-    const isDouble = followsOwn(i) || (i === 0 && isFirstDouble);
+    const isDouble = followsOwn(i) || (isFirstDouble && (second < 0 || i < second));
     if (isPushed || (ms < Math.min(endMs, heldFromMs) && !isDouble)) picks.push(i);
     else if (i === end && lingers && times.some((_, j) => j >= end && isOver(j))) marker = picks.push(i) - 1;
   }
